@@ -137,8 +137,8 @@ export interface TenantClaimEnd {
   readonly error: string;
   /** The delay of a return for which the whole tenant must wait, or 0. */
   readonly delayMs: number;
-  /** Whether the tenant still has items. */
-  readonly hasItems: boolean;
+  /** Whether the tenant still has items, or claims that count towards its rate. */
+  readonly isActive: boolean;
 }
 
 /** A queue with tenants has accepted an item whose `labels` contain no value for `label`. */

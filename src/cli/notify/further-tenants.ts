@@ -35,7 +35,9 @@ export function observePeaks(problem: Peaks, details: Details, wallMs: number): 
     if (count === undefined) continue;
     const peak = problem.peaks?.[name] ?? { count };
     const lowerSinceMs = count < peak.count ? (peak.lowerSinceMs ?? wallMs) : undefined;
-    const isOver = wallMs - (lowerSinceMs ?? wallMs) >= DAY_MS;
+    // A stall that was repaired must not hide the next stall for a day.
+    const afterMs = name === "stalledTenantCount" && count === 0 ? HOUR_MS : DAY_MS;
+    const isOver = wallMs - (lowerSinceMs ?? wallMs) >= afterMs;
     problem.peaks = { ...problem.peaks, [name]: isOver ? { count } : { ...peak, lowerSinceMs } };
   }
 }

@@ -87,7 +87,9 @@ export function explain(core: ExplainSources, question: Question): Explained {
     // One problem of a job must not hide its failed or missed times, nor one tenant the others.
     ...own.filter(one => one !== worst && isAlwaysSaid(one)).map(one => one.summary ?? ""),
     // These findings do not say what is happening now, so also describe the last known state.
-    lost !== undefined || (worst?.severity === "notice" && worst.kind === "job")
+    lost !== undefined ||
+    worst?.code === "tenant-missing" ||
+    (worst?.severity === "notice" && worst.kind === "job")
       ? usesText(uses)
       : "",
     chain?.cause ?? "",

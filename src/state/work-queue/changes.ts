@@ -63,8 +63,9 @@ function reportTenantClaim(
 ): void {
   if (tenant === undefined) return;
   const delayMs = delaysTenant ? dueMs - sinceMs : 0;
-  const hasItems = (workQueues.tenants.get(tenant)?.size ?? 0) > 0;
-  applying.out.tenantClaimEnded?.({ tenant, outcome, error, delayMs, hasItems });
+  const stored = workQueues.tenants.get(tenant);
+  const isActive = stored !== undefined && (stored.size > 0 || stored.recentClaims.length > 0);
+  applying.out.tenantClaimEnded?.({ tenant, outcome, error, delayMs, isActive });
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */

@@ -375,3 +375,9 @@ test("tenants with harmless waits hide neither the first nor the second stalled 
   const told = [0, 1, 0, 1, 2, 3].map(count => look(stalled("tenant-limited", 50, count)).length);
   expect(told).toEqual([1, 1, 0, 0, 1, 0]);
 });
+
+test("a stalled tenant that has recovered does not hide the next stalled tenant", () => {
+  const { look } = begin();
+  for (const count of [0, 1, ...lasting(61, 0)]) look(stalled("tenant-limited", 50, count));
+  expect(look(stalled("tenant-limited", 50, 1))).toHaveLength(1);
+});

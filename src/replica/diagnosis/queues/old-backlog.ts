@@ -85,7 +85,10 @@ export function oldBacklog(
   const total = all > late.count ? ` In total, ${all} items are waiting${part}.` : "";
   // More workers do not help the only late tenant if its claims do not succeed.
   const only = tenants?.late.tenants === 1 ? tenants.late.worst : null;
-  const setback = only && setbackAdvice(outcomesOf(moment, only.number));
+  const outcomes = only && outcomesOf(moment, only.number);
+  // Old outcomes do not explain why nothing has been claimed since.
+  const isOutdated = isSlow && only?.claimed === 0 && nowMs - (outcomes?.endedMs ?? 0) > declaredMs;
+  const setback = isOutdated ? null : setbackAdvice(outcomes);
   const advice = setback
     ? [setback]
     : [...(isSlow ? [slowAdvice(moment, queue, tenants)] : []), ...retryAdvice(retries, isSlow)];

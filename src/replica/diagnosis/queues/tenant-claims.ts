@@ -1,7 +1,7 @@
 /** Says what became of a tenant's claims, and which advice follows from that. */
 import { formatDuration, plural } from "holdfast-protocol";
 import type { ClaimOutcome, NamedTenant, QueueItem, ReadonlyState } from "../../../state/index.js";
-import type { Outcomes } from "../../features/queues/tenant-hints.js";
+import { type Outcomes, shortError } from "../../features/queues/tenant-hints.js";
 import type { Moment } from "../findings/finding.js";
 import { shownText } from "../findings/words.js";
 
@@ -60,7 +60,8 @@ export function outcomesText(
     parts.length === 1
       ? `${whose} ${claims} ${verbOf(last, total)}`
       : `Among ${whose.toLowerCase()} ${claims}, ${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}`;
-  return ` ${text}.${toldError.startsWith(error) ? "" : ` Last error: "${shownText(moment.bytes, error)}".`}`;
+  const isTold = error === "" || error === shortError(toldError);
+  return ` ${text}.${isTold ? "" : ` Last error: "${shownText(moment.bytes, error)}".`}`;
 }
 
 /** Like `outcomesText`, but includes the claims in progress. */

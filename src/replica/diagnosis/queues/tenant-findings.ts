@@ -84,7 +84,7 @@ export function tenantFindings(
     const { worst, newest, tenants, waiting: waitingCount } = all;
     if (worst === null) return [];
     const sinceMs = Math.max(0, moment.nowMs - worst.sinceMs);
-    const stalled = part?.newest ?? null;
+    const stalled = part?.lastJoined ?? null;
     const named = distinct(worst, stalled, newest);
     const problem = { ...queue, tenants, waitingCount, worst, stalled, named, sinceMs };
     const size = { sinceMs, waitingCount, affectedCount: tenants, tenantCount: tenants };

@@ -128,13 +128,16 @@ function stuckWorker(
       : ` ${plural(waitingCount, "item")} ${waitingCount === 1 ? "is" : "are"} waiting.${groupsText(groupCount)}`;
   const affected = [...oldestByTenant].filter(
     ([tenant, ms]) => ms < stuckBeforeMs || tenant === oldest.tenant,
-  ).length;
+  );
+  const [last] = affected.reduce((a, b) => (b[0] !== oldest.tenant && b[1] > a[1] ? b : a), [0, 0]);
+  const newest = state.workQueues.tenants.get(last)?.record;
+  const also = newest ? ` An item of tenant ${quoted(moment, newest)} is overdue too.` : "";
   const finding: Finding = {
     kind: "queue",
     name,
     code: "worker-stuck",
     severity: late.basis === "declared" || isStill || isLost ? late.severity : "notice",
-    cause: `${who} has been processing item ${oldest.id}${ofTenant(state, moment, oldest)} for ${formatDuration(heldMs)}${late.norm}.${others}${behind}`,
+    cause: `${who} has been processing item ${oldest.id}${ofTenant(state, moment, oldest)} for ${formatDuration(heldMs)}${late.norm}.${also}${others}${behind}`,
     sinceMs: heldMs,
     waitingCount,
     affectedCount: isStill ? counts.claimed + waitingCount : stuck,
@@ -143,5 +146,8 @@ function stuckWorker(
       "Check what the worker is doing. If it hangs, restart it, and the item is retried. If this is normal, use holdfast expect.",
     ...command(moment, "queue", "items", name),
   };
-  return withTenants(finding, Math.max(affected, isStill ? (tenants?.served.tenants ?? 0) : 0));
+  return withTenants(
+    finding,
+    Math.max(affected.length, isStill ? (tenants?.served.tenants ?? 0) : 0),
+  );
 }

@@ -3,6 +3,7 @@
  * Every node derives these hints from the entries that it applies. They are outside the replicated
  * state, so no command can read them, and a node that has missed entries knows less.
  */
+import { maskSecrets } from "holdfast-protocol";
 import type { ClaimOutcome, TenantClaimEnd, UnlabelledPush } from "../../../state/index.js";
 
 export const MAX_HINTED_TENANTS = 20_000;
@@ -72,8 +73,9 @@ class RecentMap<Value> {
 }
 
 /** Returns the start of the first line as a copy, because a slice would retain the whole error. */
-function shortError(error: string): string {
-  const line = error.split("\n", 1)[0] ?? "";
+export function shortError(error: string): string {
+  // A password in a URL cannot be recognized after the text has been cut before its "@".
+  const line = maskSecrets(error.split("\n", 1)[0] ?? "");
   let end = MAX_ERROR_BYTES;
   // The text consists of UTF-8 bytes, and must not end inside a character.
   while ((line.charCodeAt(end) & 0xc0) === 0x80) end--;
@@ -87,9 +89,9 @@ export class TenantHints {
   #histories = new RecentMap<History>(MAX_HINTED_TENANTS);
   #unlabelled = new RecentMap<Unlabelled>(MAX_HINTED_QUEUES);
 
-  claimEnded({ tenant, outcome, error, delayMs, hasItems }: TenantClaimEnd, nowMs: number): void {
+  claimEnded({ tenant, outcome, error, delayMs, isActive }: TenantClaimEnd, nowMs: number): void {
     // The many tenants that keep up must not displace the few that are behind.
-    if (!hasItems) {
+    if (!isActive) {
       this.#histories.delete(tenant);
       return;
     }

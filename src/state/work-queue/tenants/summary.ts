@@ -22,7 +22,7 @@ export class Affected {
   waiting = 0;
   /** The tenant that has had the problem for the longest time. */
   worst: NamedTenant | null = null;
-  /** The tenant whose wait, pause or lack of room began last. */
+  /** The tenant other than `worst` whose wait, pause or lack of room began last. */
   newest: NamedTenant | null = null;
 
   constructor(readonly criteria: SummaryCriteria) {}
@@ -37,17 +37,23 @@ export class Affected {
     // The name breaks ties, so that all nodes name the same tenants.
     const isWorst =
       worst === null || (sinceMs === worst.sinceMs ? name < worst.name : sinceMs < worst.sinceMs);
-    const isNewest =
-      newest === null ||
-      (joinedMs === newest.joinedMs ? name > newest.name : joinedMs > newest.joinedMs);
-    if (!isWorst && !isNewest) return;
+    if (!isWorst && !isNewer({ name, joinedMs }, newest)) return;
     const { claimed } = counts;
     const overdueMs = this.criteria.overdueMs(tenant);
     const named = { name, number, sinceMs, joinedMs, claimed, overdueMs, limit, limits, pause };
     if (isWorst) this.worst = named;
-    if (isNewest) this.newest = named;
+    const other = isWorst ? worst : named;
+    if (other !== null && isNewer(other, newest)) this.newest = other;
+  }
+
+  /** Like `newest`, but can also be `worst`. */
+  get lastJoined(): NamedTenant | null {
+    return this.worst !== null && isNewer(this.worst, this.newest) ? this.worst : this.newest;
   }
 }
+
+const isNewer = (a: Pick<NamedTenant, "name" | "joinedMs">, b: NamedTenant | null): boolean =>
+  b === null || (a.joinedMs === b.joinedMs ? a.name > b.name : a.joinedMs > b.joinedMs);
 
 export interface NamedTenant {
   readonly name: string;
@@ -201,8 +207,11 @@ function addWaits(
     // The limit may have been lifted since.
     else if (tenant.settings[limit] !== undefined) {
       summary.limited.add(tenant, sinceMs, limit);
-      if (criteria.overdueMs(tenant) > 0 || criteria.isFailing(tenant))
-        summary.stalled.add(tenant, sinceMs, limit);
+      const overdueMs = criteria.overdueMs(tenant);
+      // A tenant can stall long after its wait began.
+      const stalledMs = overdueMs > 0 ? Math.max(sinceMs, nowMs - overdueMs) : sinceMs;
+      if (overdueMs > 0 || criteria.isFailing(tenant))
+        summary.stalled.add(tenant, sinceMs, limit, stalledMs);
     }
     return;
   }

@@ -129,6 +129,69 @@ it("names the worst, the stalled and the newest tenant", () => {
   expect(advice).toMatch(/^Start with tenant "hung"\. Check whether/);
 });
 
+it("names the tenant that stalled last, even if its wait began earlier", () => {
+  const w = limited({ maxClaimed: 1 });
+  const { token } = w.claim()[0]!;
+  w.pass(5_000);
+  w.push("b", 2);
+  w.claim();
+  w.pass(30_000);
+  w.do("queue.ack", { name, token });
+  w.claim();
+  w.pass(2 * MINUTE);
+  expect(w.finding("tenant-limited")?.summary).toContain('"a" with claims');
+});
+
+it("names a second full tenant while the first keeps refilling", () => {
+  const w = limited({ maxItems: 50 });
+  w.pass(5_000);
+  w.push("b", 50);
+  w.pass(5_000);
+  ack(w);
+  w.push("a");
+  expect(w.finding("tenant-full")?.cause).toMatch(/"a".*"b"/);
+});
+
+it("names the first and the last tenant with an overdue item", () => {
+  const w = new Service();
+  w.configure();
+  w.do("diagnosis.expect", { kind: "queue", name, holdMs: MINUTE });
+  for (const tenant of "abc") {
+    w.push(tenant);
+    w.claim();
+    w.pass(2 * MINUTE);
+  }
+  expect(w.finding("worker-stuck")?.cause.match(/"\w"/g)).toEqual(['"a"', '"c"']);
+});
+
+it("remembers the claims of a tenant that uses up its rate one item at a time", () => {
+  const w = new Service();
+  w.configure(hourly(3));
+  for (const end of [ack, ack, nack]) {
+    w.push("a");
+    end(w);
+  }
+  w.pass(MINUTE);
+  expect(outcomes(w)).toMatchObject({ succeeded: 2, failed: 1 });
+  expect(w.finding("tenant-limited")?.stalledTenantCount).toBe(0);
+});
+
+it("masks a long error before it is cut, and does not repeat it", () => {
+  const w = limited({});
+  const error = `${"x".repeat(136)} postgres://app:hunter2@db/production`;
+  nack(w, { outcome: "dead", error });
+  expect(outcomes(w)?.error).toContain("app:***@");
+  expect(w.finding("dead-items")?.cause).not.toContain("Last error");
+});
+
+it("names the queue's rate instead of a setback from long ago", () => {
+  const w = limited({});
+  w.do("queue.configure", { name, ...hourly() });
+  nack(w, { outcome: "return" });
+  w.pass(2 * MINUTE);
+  expect(w.finding("backlog-old")?.advice).toContain("queue's rate limit");
+});
+
 it("reports an item's crashes beside its older error", () => {
   const w = new Service();
   w.do("queue.configure", { name, maxAttempts: 3 });
@@ -187,6 +250,7 @@ describe("items without the label", () => {
     const { answer, needsPerson } = w.do("diagnosis.explain", { name });
     expect(answer).toMatch(/label "tenant".* 2 such items.* tenant_id\./);
     expect([answer.includes("secret"), needsPerson]).toEqual([false, false]);
+    expect(answer).toContain("no items");
     w.configure({ label: "tenant_id" });
     expect(w.codes()).toEqual([]);
   });
@@ -217,7 +281,8 @@ describe("items without the label", () => {
 });
 
 it("keeps ten outcomes and a short error, until the tenant has no items", () => {
-  const w = limited({ rateLimit: 1_000 });
+  const w = limited({});
+  w.limit("a", { maxItems: 99 });
   const letter = "\xc3\xa9";
   nack(w, { error: `x${letter.repeat(200)}` });
   for (let claims = 0; claims < 9; claims++) ack(w);
@@ -230,7 +295,7 @@ it("keeps ten outcomes and a short error, until the tenant has no items", () => 
 
 it("keeps the outcomes of a bounded number of tenants, including every active tenant", () => {
   const hints = new TenantHints();
-  const end = { outcome: "succeeded", error: "", delayMs: 0, hasItems: true } as const;
+  const end = { outcome: "succeeded", error: "", delayMs: 0, isActive: true } as const;
   const all = Array.from({ length: 3 * MAX_HINTED_TENANTS }, (_, at) => at);
   for (const at of all) hints.claimEnded({ ...end, tenant: at % 5_000 === 0 ? 0 : at }, 0);
   expect(all.filter(one => hints.outcomesOf(one)).length).toBeLessThan(MAX_HINTED_TENANTS);
