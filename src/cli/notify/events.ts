@@ -22,6 +22,8 @@ export interface Details {
   readonly tenantCount?: number;
   /** The part of `tenantCount` that makes no progress, if the finding tells them apart. */
   readonly stalledTenantCount?: number;
+  /** The tenant that got the problem last, if the finding names it for that purpose. */
+  readonly newestTenant?: string;
 }
 
 /** How the crontab or the worker describes a job. */
@@ -53,6 +55,8 @@ export interface Event extends Subject, Details, Label {
   readonly tenantsGrownFrom?: number;
   /** The earlier `stalledTenantCount`, in a reminder about more stalled tenants. */
   readonly stalledTenantsGrownFrom?: number;
+  /** Marks a reminder whose `newestTenant` no recent message has reported. */
+  readonly anotherTenant?: true;
   /** The number of scheduled times that `command` repeats, when a job's problem ends. */
   readonly unrepeated?: number;
 }

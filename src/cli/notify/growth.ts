@@ -1,6 +1,12 @@
 /** Decides when an open problem has grown enough to be reported again. */
 import type { Details, Event, Subject } from "./events.js";
 import { observePeaks, type Peaks, type Rise, raisePeaks, riseOf } from "./further-tenants.js";
+import {
+  hasUntoldTenant,
+  noteToldTenant,
+  observeTenant,
+  type ToldTenants,
+} from "./newest-tenant.js";
 
 const FACTOR = 10;
 /** A problem must stay small for this long, so that a fluctuating size causes no messages. */
@@ -15,14 +21,14 @@ interface Baseline {
 }
 
 /** Each count grows separately, so that one tenant's many items do not hide many tenants' few. */
-export interface Baselines extends Peaks {
+export interface Baselines extends Peaks, ToldTenants {
   /** The baseline of `affectedCount`. */
   baseline?: Baseline | undefined;
   tenantBaseline?: Baseline | undefined;
 }
 
 type Sized = Baselines & Subject;
-type Growth = Pick<Event, "grownFrom"> & Rise;
+type Growth = Pick<Event, "grownFrom" | "anotherTenant"> & Rise;
 
 /** A finding that has a size omits `tenantCount` if only items without a tenant are affected. */
 const tenantsOf = ({ kind }: Subject, { affectedCount, tenantCount }: Details) =>
@@ -49,11 +55,13 @@ export function noteObserved(problem: Sized, details: Details, wallMs: number): 
   const tenants = tenantsOf(problem, details);
   problem.tenantBaseline = nextBaseline(problem.tenantBaseline, tenants, wallMs);
   observePeaks(problem, details, wallMs);
+  observeTenant(problem, details);
 }
 
 /** Makes the counts in a message the new baselines. */
 export function noteTold(problem: Sized, details: Details, wallMs: number): void {
   raisePeaks(problem, details, wallMs);
+  noteToldTenant(problem, details, wallMs);
   const [count, tenants] = [details.affectedCount, tenantsOf(problem, details)];
   if (count !== undefined) problem.baseline = { count };
   if (tenants !== undefined) problem.tenantBaseline = { count: tenants };
@@ -65,6 +73,7 @@ export function growthOf(problem: Sized, details: Details, wallMs: number): Grow
   const { affectedCount = 0, tenantCount = 0 } = details;
   const growth: Growth = {
     ...riseOf(problem, details, wallMs),
+    ...(hasUntoldTenant(problem, details, wallMs) ? { anotherTenant: true } : {}),
     ...(baseline && isTenfold(baseline.count, affectedCount) ? { grownFrom: baseline.count } : {}),
     ...(tenantBaseline && isTenfold(tenantBaseline.count, tenantCount)
       ? { tenantsGrownFrom: tenantBaseline.count }

@@ -96,7 +96,8 @@ function headingOf(event: Event): string {
   const tense = event.event === "reminder" ? trend : event.gone ? "past " : "";
   const heading = `${tense}${problem}`;
   const subject = event.kind === "cluster" ? "" : ` with ${subjectOf(event)}`;
-  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}${growth}`;
+  const change = growth || (event.anotherTenant ? ", now for another tenant" : "");
+  return `${heading.charAt(0).toUpperCase()}${heading.slice(1)}${subject}${change}`;
 }
 
 /** Returns the advice, followed by the command unless the advice already contains it. */

@@ -29,6 +29,7 @@ const MAX_LOOKUPS = 50;
 const LOOKED_AT_RUNS = 50;
 const MAX_CAUSE_BYTES = 1_400;
 const MAX_SENTENCE_BYTES = 400;
+const MAX_TENANT_BYTES = 256;
 
 export interface Surveyor {
   readonly client: Client;
@@ -122,7 +123,7 @@ function foundOf(finding: Finding): Found[] {
 
 function detailsOf(finding: Finding): Details {
   const { code, summary, cause, advice, command, times, affectedCount, tenantCount } = finding;
-  const { stalledTenantCount } = finding;
+  const { stalledTenantCount, newestTenant } = finding;
   const slot = code === "run-failed" ? times?.[0]?.slot : undefined;
   return {
     ...(summary === undefined ? {} : { summary: shown(summary, MAX_SENTENCE_BYTES) }),
@@ -136,6 +137,7 @@ function detailsOf(finding: Finding): Details {
     ...(affectedCount === undefined ? {} : { affectedCount }),
     ...(tenantCount === undefined ? {} : { tenantCount }),
     ...(stalledTenantCount === undefined ? {} : { stalledTenantCount }),
+    ...(newestTenant === undefined ? {} : { newestTenant: shown(newestTenant, MAX_TENANT_BYTES) }),
   };
 }
 

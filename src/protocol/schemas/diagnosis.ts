@@ -182,6 +182,11 @@ export const Finding = record(
         "With `tenant-limited`, the tenants whose claims do not finish or do not succeed. With `tenant-paused`, the tenants whose items have waited too long.",
       ),
     ),
+    newestTenant: Type.Optional(
+      text(
+        "The tenant that got the problem last, or with `stalledTenantCount` the tenant that stalled last. With `backlog-old`, the only affected tenant.",
+      ),
+    ),
     waiters: Type.Optional(
       Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),
     ),

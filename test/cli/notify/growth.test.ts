@@ -101,3 +101,18 @@ test("a second paused tenant is reported once its items have waited too long", a
   await pause("acme");
   expect(await nextText()).toMatch(/up from 1 to 2 stalled tenants: .*"acme" was paused 3 min ago/);
 });
+
+test("a tenant that takes the place of a resumed tenant is reported", async () => {
+  const { rig, queue, nextText } = await begin(1);
+  await rig.until(queue.configureTenants({ label: "tenant" }));
+  for (const [tenant, heading] of [
+    ["acme", "Problem"],
+    ["Müller", "now for another tenant"],
+  ] as const) {
+    await rig.until(queue.limitTenant(tenant, { paused: true }));
+    await rig.until(queue.push("bug", { labels: { tenant } }));
+    expect(await nextText()).toMatch(new RegExp(`${heading}.*"${tenant}" was paused`));
+    await rig.until(queue.purge("all"));
+    await rig.until(queue.limitTenant(tenant, { paused: false }));
+  }
+});

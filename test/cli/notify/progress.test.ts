@@ -381,3 +381,22 @@ test("a stalled tenant that has recovered does not hide the next stalled tenant"
   for (const count of [0, 1, ...lasting(61, 0)]) look(stalled("tenant-limited", 50, count));
   expect(look(stalled("tenant-limited", 50, 1))).toHaveLength(1);
 });
+
+test.for<[string, string[], number[]]>([
+  ["replace each other", [..."aab", ..."c".repeat(61)], [0, 2, 62]],
+  ["take turns for days", [..."ab".repeat(1_500)], [0, 1]],
+  ["are always new", Array.from({ length: 2_000 }, (_, n) => `t${n}`), [0, 1, 61, 1_501]],
+  [
+    "change after a calm day",
+    [..."a", ..."b".repeat(1_600), "c", ..."d".repeat(61)],
+    [0, 1, 1_601, 1_661],
+  ],
+])("single tenants that %s cause few messages", ([, names, minutes]) => {
+  const { look } = begin();
+  const told = names.flatMap((newestTenant, minute) => {
+    const details = { tenantCount: 1, newestTenant };
+    const events = look(sized(undefined, { kind: "queue", code: "tenant-delayed", details }));
+    return events.length > 0 ? [minute] : [];
+  });
+  expect(told).toEqual(minutes);
+});

@@ -15,7 +15,7 @@ import {
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { groupsText, waiting } from "../findings/words.js";
 import { claimsText, distinct, outcomesOf, quoted, setbackAdvice } from "./tenant-claims.js";
-import { withTenants } from "./tenant-findings.js";
+import { asNewest, withTenants } from "./tenant-findings.js";
 
 /** The waits that may be too long. With tenants, they exclude what a tenant's own limit explains. */
 interface Waits {
@@ -109,6 +109,7 @@ export function oldBacklog(
     sinceMs: longestMs - declaredMs,
     waitingCount,
     affectedCount: late.count,
+    ...asNewest(only),
     advice: advice.join(" "),
     ...command(moment, "queue", tenants === null ? listing : "tenants", name),
   };

@@ -68,6 +68,9 @@ export function withTenants(finding: Finding, count = 0): Finding {
   return { ...finding, cause: `${cause} ${text}`, ...more, tenantCount: count };
 }
 
+export const asNewest = (tenant: NamedTenant | null): Pick<Finding, "newestTenant"> =>
+  tenant?.name ? { newestTenant: tenant.name } : {};
+
 export function tenantFindings(
   state: ReadonlyState,
   moment: Moment,
@@ -89,8 +92,9 @@ export function tenantFindings(
     const problem = { ...queue, tenants, waitingCount, worst, stalled, named, sinceMs };
     const size = { sinceMs, waitingCount, affectedCount: tenants, tenantCount: tenants };
     const partSize = part && { stalledTenantCount: part.tenants };
+    const last = asNewest((part ?? all).lastJoined);
     const next = command(moment, "queue", "tenants", name);
-    return [{ kind: "queue", name, ...size, ...partSize, ...next, ...words(problem) }];
+    return [{ kind: "queue", name, ...size, ...partSize, ...last, ...next, ...words(problem) }];
   };
   return [
     // A paused queue or a quiet time holds every tenant back, whatever its limits are.
