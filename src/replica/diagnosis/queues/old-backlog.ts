@@ -74,10 +74,11 @@ export function oldBacklog(
   const late = waits.countLate(nowMs - declaredMs);
   const retries = retriesOf(state, name);
   const longestMs = Math.max(waitedMs, retriedMs);
+  const oldestMs = Math.max(longestMs, nowMs - (tenants?.late.worst?.sinceMs ?? nowMs));
   const whose = tenants === null ? "" : lateTenantsText(moment, tenants.late);
   const overdue =
     `${late.isExact ? "" : "At least "}${waiting(late.count, "item")} for up to ` +
-    `${formatDuration(longestMs)}, but at most ${formatDuration(declaredMs)} is expected.`;
+    `${formatDuration(oldestMs)}, but at most ${formatDuration(declaredMs)} is expected.`;
   const { waitingCount } = waits;
   const all = counts.ready + counts.blocked;
   const held = all - (tenants?.served.waiting ?? all);
@@ -92,6 +93,8 @@ export function oldBacklog(
   const advice = setback
     ? [setback]
     : [...(isSlow ? [slowAdvice(moment, queue, tenants)] : []), ...retryAdvice(retries, isSlow)];
+  if (isSlow && queue.tenancy?.isOn && tenants?.late.worst?.name === "")
+    advice.unshift(`First check that every producer sets the label "${queue.tenancy.label}".`);
   if (isRetried && retries.returned > 0)
     advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
   const listing = groupCount > 0 ? "groups" : isRetried ? "items" : "inspect";
@@ -119,9 +122,11 @@ export function oldBacklog(
 function lateTenantsText(moment: Moment, { worst, newest }: Affected): string {
   const sentences = distinct(worst, newest).map(one => {
     const wait = one === worst ? "longest" : formatDuration(moment.nowMs - one.sinceMs);
+    const why =
+      one === worst ? "" : ` ${one.name === "" ? "were" : "was"} affected most recently and`;
     return one.name === ""
-      ? ` Items without a tenant, to which no tenant's limit applies, have waited ${wait}.`
-      : ` Tenant ${quoted(moment, one)} has waited ${wait}.${claimsText(moment, one)}`;
+      ? ` Items without a tenant, to which no tenant's limit applies,${why} have waited ${wait}.`
+      : ` Tenant ${quoted(moment, one)}${why} has waited ${wait}.${claimsText(moment, one)}`;
   });
   return sentences.join("");
 }

@@ -204,6 +204,8 @@ function pauseSentences(moment: Moment, tenant: NamedTenant): string[] {
   return why === "" ? [pause] : [pause, `Reason: "${shownText(moment.bytes, why)}".`];
 }
 
+const RESUME = "Resume the tenant when the pause is no longer needed, or purge its items.";
+
 function pausedTenants(problem: Problem): Words {
   const { moment, tenants, waitingCount, named, stalled, sinceMs, sharedWaiting } = problem;
   const [summary = "", ...details] = [
@@ -220,7 +222,7 @@ function pausedTenants(problem: Problem): Words {
     code: "tenant-paused",
     severity: stalled === null ? "notice" : "warning",
     ...stated(summary, [...details, items].join(" ")),
-    advice: "Resume the tenant when the pause is no longer needed, or purge its items.",
+    advice: adviceFor(problem, () => RESUME, RESUME),
   };
 }
 

@@ -62,6 +62,14 @@ function lostClaimsText(moment: Moment, tenants: TenantSummary | null): string {
   return ` Tenant ${quoted(moment, worst)} has waited longest.${outcomesText(moment, worst.number)}`;
 }
 
+/** An expired claim does not show whether its worker still runs, so the advice covers both cases. */
+function noWorkerAdvice(moment: Moment, tenants: TenantSummary | null): string {
+  const worst = tenants?.served.worst;
+  return worst && outcomesOf(moment, worst.number)?.last === "expired"
+    ? "If the workers are still running the expired items, pause the tenant, restart the workers, and pass the item's signal or a timeout to every call in the handler. If no worker is running, start a worker."
+    : "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.";
+}
+
 function withoutWorker(
   state: ReadonlyState,
   moment: Moment,
@@ -89,8 +97,7 @@ function withoutWorker(
     sinceMs,
     waitingCount,
     affectedCount: waitingCount,
-    advice:
-      "Start a worker, or find out why the workers are not running. If the queue is drained on a schedule, use holdfast expect.",
+    advice: noWorkerAdvice(moment, tenants),
     ...command(moment, "queue", "items", name),
   };
   return withTenants(finding, tenants?.served.tenants);

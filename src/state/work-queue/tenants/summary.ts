@@ -100,7 +100,7 @@ const emptySummary = (criteria: SummaryCriteria) => ({
   slow: new Affected(criteria),
   /** Tenants whose retries have taken too long. */
   retried: new Affected(criteria),
-  /** The union of `slow` and `retried`. */
+  /** The union of `slow` and `retried`. Like `lateItems`, its waits include the time under a limit. */
   late: new Affected(criteria),
   lateItems: { count: 0, isExact: true },
   paused: new Affected(criteria),
@@ -172,6 +172,29 @@ function limitOf(tenant: Tenant, criteria: SummaryCriteria): Hold | null {
   return isDelayed ? "returned" : limit;
 }
 
+const isStalled = (tenant: Tenant, criteria: SummaryCriteria): boolean =>
+  criteria.overdueMs(tenant) > 0 || criteria.isFailing(tenant);
+
+function addLimited(
+  { limited, stalled }: TenantSummary,
+  tenant: Tenant,
+  waitingMs: number,
+  limit: Hold | null,
+  criteria: SummaryCriteria,
+): void {
+  if (limit !== "maxClaimed" && limit !== "rateLimit") return;
+  const sinceMs = Math.max(waitingMs, tenant.netWaitSinceMs);
+  // The limit may have been lifted since.
+  if (tenant.settings[limit] === undefined || sinceMs >= criteria.lateBeforeMs) return;
+  limited.add(tenant, sinceMs, limit);
+  if (!isStalled(tenant, criteria)) return;
+
+  // A tenant can stall long after its wait began.
+  const overdueMs = criteria.overdueMs(tenant);
+  const stalledMs = overdueMs > 0 ? Math.max(sinceMs, criteria.nowMs - overdueMs) : sinceMs;
+  stalled.add(tenant, sinceMs, limit, stalledMs);
+}
+
 function addWaits(
   { workQueues }: ReadonlyState,
   summary: TenantSummary,
@@ -201,22 +224,18 @@ function addWaits(
   const retriedMs = limit === "returned" ? Math.max(retryingMs, limitedMs) : retryingMs;
   if (slowMs < lateBeforeMs) summary.slow.add(tenant, slowMs);
   if (retriedMs < lateBeforeMs) summary.retried.add(tenant, retriedMs);
-  if (Math.min(slowMs, retriedMs) >= lateBeforeMs) {
-    if (limit === null || limit === "paused" || nowMs - limitedMs > RECENT_HOLD_MS) return;
-    if (limit === "returned") summary.delayed.add(tenant, sinceMs);
-    // The limit may have been lifted since.
-    else if (tenant.settings[limit] !== undefined) {
-      summary.limited.add(tenant, sinceMs, limit);
-      const overdueMs = criteria.overdueMs(tenant);
-      // A tenant can stall long after its wait began.
-      const stalledMs = overdueMs > 0 ? Math.max(sinceMs, nowMs - overdueMs) : sinceMs;
-      if (overdueMs > 0 || criteria.isFailing(tenant))
-        summary.stalled.add(tenant, sinceMs, limit, stalledMs);
-    }
+  const lateMs = Math.min(slowMs, retriedMs);
+  const isHeld = slowMs >= lateBeforeMs && nowMs - limitedMs <= RECENT_HOLD_MS;
+  if (lateMs >= lateBeforeMs) {
+    if (isHeld && limit === "returned") summary.delayed.add(tenant, sinceMs);
+    else if (isHeld) addLimited(summary, tenant, sinceMs, limit, criteria);
     return;
   }
+  // Late retries come and go during an outage, and must not resolve the finding about the limit.
+  if (isHeld && isStalled(tenant, criteria))
+    addLimited(summary, tenant, waitingMs, limit, criteria);
   const { late, lateItems } = summary;
-  late.add(tenant, Math.min(slowMs, retriedMs));
+  late.add(tenant, sinceMs, null, lateMs);
   const counts =
     late.tenants > MAX_COUNTED_TENANTS
       ? [{ count: 1, isExact: false }]

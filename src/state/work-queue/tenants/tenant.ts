@@ -60,6 +60,8 @@ export class Tenant implements Rated {
   lastDeathMs = 0;
   /** When the tenant last became held or free. */
   changedMs: number;
+  /** The start of the tenant's wait, moved forward by the length of each finished pause or delay. */
+  netWaitSinceMs = 0;
   #updatedMs = 0;
   /** How long the tenant has had claimable items since its previous hold or empty backlog. */
   #unservedMs = 0;
@@ -110,6 +112,11 @@ export class Tenant implements Rated {
     if (this.#isLimited(nowMs)) {
       this.#lastLimit = this.heldBy;
       this.#lastLimitedMs = nowMs;
+    }
+    // Restarting the wait instead would let occasional short delays hide a limit that is too low.
+    if (this.heldBy === "paused" || this.heldBy === "returned") {
+      const sinceMs = Math.max(this.netWaitSinceMs, this.waitingSinceMs ?? nowMs);
+      this.netWaitSinceMs = Math.min(nowMs, sinceMs + nowMs - this.changedMs);
     }
     if (this.heldBy !== null && heldBy === null) this.#unservedMs = 0;
     this.changedMs = nowMs;

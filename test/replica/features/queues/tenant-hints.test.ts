@@ -106,6 +106,49 @@ describe("a limited tenant", () => {
     expect(w.codes()).toEqual(["tenant-limited warning"]);
   });
 
+  it.each(["pause", "delay"])("has not waited for its limit during a %s", hold => {
+    const w = limited({ ...hourly(7), returnDelaysTenant: true });
+    for (let round = 0; round < 5; round++) {
+      if (hold === "pause") w.limit("a", { paused: true });
+      else nack(w, { outcome: "return", delayMs: MINUTE });
+      w.pass(MINUTE + 1_000);
+    }
+    w.limit("a", { paused: false });
+    w.work(10_000);
+    expect(w.codes()).toEqual([]);
+    w.pass(2 * MINUTE);
+    expect(w.finding("tenant-limited")?.cause).toContain("waiting 2 min for its rate");
+  });
+
+  it("waits for its limit from the end of a pause that is older than its items", () => {
+    const w = new Service();
+    w.configure(hourly());
+    w.limit("a", { paused: true });
+    w.pass(5 * MINUTE);
+    w.push("a", 2);
+    w.limit("a", { paused: false });
+    w.work(20_000);
+    expect(w.codes()).toEqual(["tenant-limited notice"]);
+  });
+
+  it("stays limited after a short delay", () => {
+    const w = limited({ rateLimit: 2, returnDelaysTenant: true });
+    w.work(50_000);
+    w.pass(20_000);
+    nack(w, { outcome: "return", delayMs: 1_000 });
+    w.pass(2_000);
+    ack(w);
+    expect(w.codes()).toEqual(["tenant-limited warning"]);
+  });
+
+  it("stays stalled while its retries are late, and both findings state its whole wait", () => {
+    const w = limited({ rateLimit: 1 });
+    w.work(3 * MINUTE, () => ({ outcome: "dead" }));
+    w.work(2.5 * MINUTE, () => ({ delayMs: HOUR }));
+    expect(w.finding("tenant-limited")?.cause).toMatch(/not succeeded.* waiting 5 min/);
+    expect(w.finding("backlog-old")?.cause).toContain("for up to 5 min");
+  });
+
   it("waits for its rate if the delay of its return was shorter", () => {
     const w = limited({ ...hourly(), returnDelaysTenant: true });
     nack(w, { outcome: "return", delayMs: 1_000 });
@@ -210,6 +253,36 @@ it("mentions expired claims if no worker claims any more", () => {
   expire(w);
   w.pass(2 * MINUTE);
   expect(w.finding("no-worker")?.cause).toMatch(/"a" has waited longest. Its last claim expired/);
+  expect(w.finding("no-worker")?.advice).toMatch(/pause the tenant, restart the workers.* signal/);
+  crash(w);
+  w.pass(MINUTE);
+  expect(w.finding("no-worker")?.advice).toMatch(/^Start a worker/);
+});
+
+it("says which of two paused tenants the advice concerns", () => {
+  const w = limited({});
+  for (const tenant of "ab") {
+    w.limit(tenant, { paused: true });
+    w.push(tenant);
+    w.pass(2 * MINUTE);
+  }
+  expect(w.finding("tenant-paused")?.advice).toMatch(/^Start with tenant "b"\. Resume/);
+});
+
+it.each([
+  ["", "b", /^First check .* label "tenant"\. Add workers/, '"b" was affected most recently'],
+  ["b", "", /^Add workers/, "applies, were affected most recently"],
+])("explains a backlog of the tenant '%s' and then '%s'", (first, second, advice, text) => {
+  const w = new Service();
+  w.configure();
+  w.expectWait(MINUTE);
+  for (const tenant of [first, second]) {
+    w.push(tenant, 5);
+    w.pass(2 * MINUTE);
+  }
+  w.claim(1);
+  expect(w.finding("backlog-old")?.advice).toMatch(advice);
+  expect(w.finding("backlog-old")?.cause).toContain(text);
 });
 
 it("counts all waiting items in the total, and names the queue's own limit", () => {
