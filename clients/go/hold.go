@@ -66,6 +66,8 @@ type hold struct {
 	// failedCheck is an error of verify that ending may have caused. It counts only if ending is
 	// rejected.
 	failedCheck *Error
+	// unverified is true if verify was skipped because of ending.
+	unverified bool
 	// function is the function of the user that is running under the hold, or nil.
 	function *function
 	// deadlines has at most one element for each reason.
@@ -216,7 +218,8 @@ func (h *hold) guard() fields {
 
 // verify asks the cluster whether the hold has ended while the client was disconnected.
 func (h *hold) verify() {
-	if h.ending != nil || h.loss.Load() != nil {
+	h.unverified = h.ending != nil
+	if h.unverified || h.loss.Load() != nil {
 		return
 	}
 	k := newCall("lock.check", h.guard(), perConnection)
@@ -386,6 +389,9 @@ func (h *hold) settleWith(ctx context.Context, k *call, timeout time.Duration) e
 			h.ending = nil
 			if h.failedCheck != nil {
 				h.loseIfEnded(h.failedCheck)
+			}
+			if h.unverified {
+				h.verify()
 			}
 			return err
 		}

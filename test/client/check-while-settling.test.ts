@@ -49,3 +49,30 @@ test.each([
   }
   expect([item.signal.aborted, item.remainingMs]).toEqual([isAborted, 0]);
 });
+
+test.each([
+  [["retry", "denied"], true],
+  [["success"], false],
+  [["notClaimed"], false],
+] as const)("after %j, a revocation's deadline fires the signal: %s", async (order, isAborted) => {
+  const { cluster, item, steps } = await settlingItem();
+  await steps.timeout();
+  const renewals: FakeRequest[] = [];
+  cluster.scripts["lease.keepalive"] = request => void renewals.push(request);
+  while (renewals.length === 0) await cluster.advance(100);
+  const renewal = renewals[0] as FakeRequest;
+  const deadlines = [{ token: 1, reason: "denied", inMs: item.marginMs + 1_000 }];
+  const leases = (renewal.params.leases as string[]).map(lease => ({
+    lease,
+    ttlMs: 15_000,
+    remainingMs: 15_000,
+    deadlines,
+  }));
+  renewal.ok({ leases });
+  for (const step of order) {
+    await cluster.advance(10);
+    await steps[step]();
+  }
+  await cluster.advance(1_000);
+  expect(item.signal.aborted).toBe(isAborted);
+});

@@ -134,6 +134,41 @@
     - { result: done, error: PERMISSION_DENIED }
     - { told: item, event: lost, reason: expired }
 
+- name: the deadline of a revoked permission outlasts a rejected acknowledgement
+  why: another worker gets the item at that deadline, even if no further message arrives
+  hold: [queue.claim, queue.ack, lease.keepalive]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { request: renewal, op: lease.keepalive }
+    - { answer: renewal, deadlines: [{ token: 7, reason: denied, inMs: 1 }] }
+    - { serve: lease.keepalive }
+    - { answer: ack, error: PERMISSION_DENIED }
+    - { result: done, error: PERMISSION_DENIED }
+    - { told: item, event: lost, reason: broken }
+
+- name: an item is checked after a reconnect during a rejected acknowledgement
+  why: the client may have missed an itemLost event
+  hold: [queue.claim, kv.txn, queue.ack]
+  steps:
+    - { call: item, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { result: item }
+    - { call: done, do: ack, of: item }
+    - { request: ack, op: queue.ack }
+    - { cut: true }
+    - { request: again, op: queue.ack }
+    - { answer: again, error: QUEUE_FULL }
+    - { result: done, error: QUEUE_FULL }
+    - { request: check, op: kv.txn }
+    - { answer: check, error: NOT_CLAIMED }
+    - { told: item, event: lost }
+
 - name: an item is kept if its check succeeds during a rejected acknowledgement
   why: the holder can still send a corrected result
   hold: [queue.claim, kv.txn, queue.ack]

@@ -53,6 +53,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
   isOverdue = false;
   /** When the attempt exceeds the queue's `maxRunMs`, even if its claim is lost earlier. */
   limitAtMs = Number.POSITIVE_INFINITY;
+  deferredCheck: (() => void) | null = null;
   readonly #context: ClientContext;
   /** The ambient context of the claim, in which the signal fires. */
   readonly #scope: Scope;
@@ -102,6 +103,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.#stopListening = onAbort(lost, () => this.interrupt(lost.reason));
     if (lost.aborted) this.interrupt(lost.reason);
     this.#lease.items.set(this.token, this);
+    this.deferredCheck?.();
   }
 
   get signal(): AbortSignal {
@@ -286,7 +288,6 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     this.#waitingCallers++;
     try {
       await this.#sent(op, params, options);
-      this.#lease.deadlines.forget(this);
     } catch (error) {
       // After a rejection other than `NOT_CLAIMED`, for example because the result is too large,
       // the item is still claimed.
@@ -313,10 +314,14 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     const before = this.#call;
     if (before !== null && before.late !== null && isCovered(op, params, before))
       return lateOutcome(this.#context, before, options);
-    const { settling } = this.#lease;
+    const { settling, deadlines } = this.#lease;
+    const forget = (): void => {
+      settling.delete(this.token);
+      deadlines.forget(this);
+    };
     const onRecorded = (): void => {
       this.#isRecorded = true;
-      settling.delete(this.token);
+      forget();
     };
     settling.set(this.token, this);
     const call = new Call(op, params, onRecorded, SETTLE);
@@ -324,7 +329,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, WorkedHold {
     call.keepsOutcome = true;
     call.recover = error => {
       const isUnknown = finalError(call, error).outcome === "unknown";
-      if (isUnknown || error.code === "NOT_CLAIMED") settling.delete(this.token);
+      if (isUnknown || error.code === "NOT_CLAIMED") forget();
       // A caller that learns of an unknown outcome decides what follows.
       const isLeftToCaller = this.#waitingCallers > 0 && isUnknown;
       if (this.#call === call && !isLeftToCaller) this.#rejected(op, error);

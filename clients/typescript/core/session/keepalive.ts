@@ -153,6 +153,8 @@ export class LeaseKeepAlive {
     for (const lease of this.#leases.values()) {
       for (const grant of lease.grants.all()) if (!grant.isLost) this.#confirm(lease, grant.keyId);
       for (const item of lease.items.values()) this.#confirmItem(item);
+      for (const item of lease.settling.values())
+        item.deferredCheck = () => this.#confirmItem(item);
     }
   }
 
@@ -245,6 +247,7 @@ export class LeaseKeepAlive {
 
   /** Rechecks a claimed item with an empty transaction that is guarded by the claim. */
   #confirmItem(item: LeasedItem): void {
+    item.deferredCheck = null;
     const { queue, token } = item;
     const call = new Call("kv.txn", { heldBy: { queue, token } }, nothing, GRANT_CHECK);
     call.recover = error => {

@@ -56,6 +56,8 @@ export interface LeasedItem extends TimedHold {
   lose(error: LockLostError): void;
   /** Keeps a loss in case the item's `ack` or `nack` is rejected. */
   loseIfRejected(error: LockLostError): void;
+  /** The check after a reconnect, which is needed only if the `ack` or `nack` is rejected. */
+  deferredCheck: (() => void) | null;
 }
 
 export interface LeaseTimes {
@@ -277,10 +279,12 @@ export class Lease {
   }
 
   /** Returns the hold that a notice names, or the key of a grant that this client does not have. */
-  readonly #holdOf = ({ key, token }: Fields): TimedHold | string | undefined =>
-    key === undefined
-      ? this.items.get(Number(token))
-      : (this.grants.find(textOf(key)) ?? textOf(key));
+  readonly #holdOf = ({ key, token, reason }: Fields): TimedHold | string | undefined => {
+    if (key !== undefined) return this.grants.find(textOf(key)) ?? textOf(key);
+    // Each keep-alive replaces this deadline, which an item needs if its `ack` is rejected.
+    const settling = reason === "denied" ? this.settling.get(Number(token)) : undefined;
+    return this.items.get(Number(token)) ?? settling;
+  };
 
   #settleWaiters(error: HoldfastError | null): void {
     const waiting = this.#whenProven;

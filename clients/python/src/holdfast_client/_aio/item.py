@@ -285,4 +285,6 @@ class Item(Tenancy, Generic[V]):
                 self._lease.items[self.token] = (self.queue, self)
                 if self._possible_loss is not None:
                     self.lose(self._possible_loss)
+                elif (item := self._lease.unverified.pop(self.token, None)) is not None:
+                    self._context.engine.keepalive.confirm_item(self.queue, self.token, item)
             raise

@@ -145,7 +145,8 @@ class KeepAlive:
                 if not grant.is_over:
                     self._confirm(lease, key, grant)
             for token, (queue, item) in dict(lease.items).items():
-                self._confirm_item(queue, token, item)
+                self.confirm_item(queue, token, item)
+            lease.unverified = lease.settled.copy()
 
     def _covered_by(self, renewal: Renewal) -> set[str]:
         """Returns the ids of the leases that need no further keep-alive on a new connection.
@@ -198,7 +199,7 @@ class KeepAlive:
 
         self._requests.run(Call("lock.check", {"key": key}, done, STREAM), FOREVER)
 
-    def _confirm_item(self, queue: str, token: int, item: Tenant) -> None:
+    def confirm_item(self, queue: str, token: int, item: Tenant) -> None:
         """Verifies a claimed item with an empty transaction that is conditional on the claim."""
 
         def done(_ok: Fields | None, error: HoldfastError | None) -> None:

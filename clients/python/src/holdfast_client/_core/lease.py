@@ -56,6 +56,8 @@ class Lease:
         self.items: dict[int, tuple[str, Any]] = {}
         #: Items that have left `items` with an `ack` or `nack`, and return if it is rejected.
         self.settled: WeakValueDictionary[int, Any] = WeakValueDictionary()
+        #: The settled items that the last reconnect did not verify.
+        self.unverified = self.settled.copy()
         #: The deadlines that end grants and items although the lease is renewed.
         self.deadlines = HoldDeadlines(platform, ttl, margin)
         #: The number of pending requests that need the lease: waiting requests, and `ack` or `nack`
@@ -173,7 +175,11 @@ class Lease:
     def _hold_of(self, notice: Fields) -> Tenant | None:
         if "key" in notice:
             return self.grants.get(str(notice["key"]))
-        item: Tenant | None = self.items.get(int(notice.get("token") or 0), ("", None))[1]
+        token = int(notice.get("token") or 0)
+        item: Tenant | None = self.items.get(token, ("", None))[1]
+        # Each keep-alive replaces this deadline, which an item needs if its `ack` is rejected.
+        if item is None and notice["reason"] == "denied":
+            item = self.settled.get(token)
         return item
 
     def end(self, reason: str, cause: str, for_waiting: HoldfastError | None = None) -> None:
