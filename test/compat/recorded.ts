@@ -39,8 +39,8 @@ const PASSING = new Set([
 
 /** The time since the last keep-alive is known only to the running leader, and is not stored. */
 const NOT_STORED = "aliveMs";
-/** A release to which this version rolls back lacks the field, which follows from other fields. */
-const ADDED = "claimable";
+/** A release to which this version rolls back does not report these fields. */
+const ADDED = new Set(["claimable", "crashes"]);
 
 /** Without those fields, and only with fields that the release had: later ones are additions. */
 export function likeThen(now: unknown, then: unknown): unknown {
@@ -51,7 +51,7 @@ export function likeThen(now: unknown, then: unknown): unknown {
   const fields = then as Readonly<Record<string, unknown>>;
   return Object.fromEntries(
     Object.entries(now)
-      .filter(([name]) => name in fields && name !== NOT_STORED && name !== ADDED)
+      .filter(([name]) => name in fields && name !== NOT_STORED && !ADDED.has(name))
       .map(([name, value]) => [name, PASSING.has(name) ? "…" : likeThen(value, fields[name])]),
   );
 }
