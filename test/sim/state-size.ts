@@ -104,7 +104,9 @@ export class StateSize {
       truth.fail(`a response got a new row at ${leastBytes} bytes, beyond the reserve`, "bound");
     if (!isFull || !isCoordination(command)) return;
     const { budget } = result.details;
-    const freeBytes = start * (1 + RESERVE * FOR_COORDINATION) - now.totalBytes;
+    // Earlier responses can be dropped after the command has been rejected.
+    const usedBytes = Math.max(before.totalBytes, now.totalBytes);
+    const freeBytes = start * (1 + RESERVE * FOR_COORDINATION) - usedBytes;
     const names = command.kind === "lock.acquire" ? (command.names?.length ?? 1) : 1;
     if ((budget === "state" || budget === "reserve") && freeBytes > names * LARGEST_REQUEST_BYTES)
       truth.fail(`${kind} was rejected, although the reserve has ${freeBytes} bytes left`, "bound");
