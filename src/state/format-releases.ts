@@ -18,4 +18,13 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "Queues can have tenants.",
     ],
   },
+  {
+    format: 10,
+    release: "0.10.0",
+    enables: [
+      "Queue items can be found, cancelled and replaced by their dedupe keys.",
+      "Dead items can expire.",
+      "Queues can have priorities.",
+    ],
+  },
 ];

@@ -311,4 +311,16 @@ export const SINCE = {
   alternatingRetries: 9,
   /** A queue can have tenants, which take turns and have limits (`work-queue/tenants/`). */
   tenants: 9,
+
+  // Format 10 (not released)
+
+  /**
+   * An item can be found, cancelled and replaced by its dedupe key, and can keep that key until the
+   * item has finished.
+   */
+  itemKeys: 10,
+  /** A queue's dead items can expire. */
+  deadItemsExpire: 10,
+  /** A queue can have three priorities, which a label names. */
+  priorities: 10,
 } as const;

@@ -100,7 +100,7 @@ test("concurrent requests both succeed, and no later entry has the older format"
   s.logs.commit();
   expect([...asked, put].map(one => s.code(one))).toEqual(["ok", "ok", "ok"]);
   const formats = s.logs.committed.map(({ payload }) => payload[0]).filter(Boolean);
-  expect(formats).toEqual(formats.toSorted());
+  expect(formats).toEqual(formats.toSorted((a, b) => a! - b!));
 });
 
 test("a member that lags does not promise a rollback that has ended", () => {
