@@ -5,10 +5,14 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { Driver } from "./driver.js";
 import { FOREST_LIMITS, forest } from "./random/forest.js";
 import { type RecordedLog, recordLogs } from "./random/record.js";
+import { QUEUE_LOGS } from "./recorded/queues.js";
+import { readRecording, writeRecording } from "./recorded/recording.js";
+import { replayLog } from "./recorded/replay.js";
+import { record } from "./recorded/scenario.js";
 
 const recorded = new URL("./testdata/released-entries.base64", import.meta.url);
 
@@ -40,8 +44,10 @@ const logsOf = (release: string) => new URL(`${release}.entries.gz`, RELEASES);
 
 const { RECORD_RELEASE } = process.env;
 // The flag keeps newer code from overwriting the logs of a release.
-if (RECORD_RELEASE !== undefined)
+if (RECORD_RELEASE !== undefined) {
   writeFileSync(logsOf(RECORD_RELEASE), gzipSync(JSON.stringify(recordLogs())), { flag: "wx" });
+  writeRecording(new URL(`${RECORD_RELEASE}.queues.logs.br`, RELEASES), record(QUEUE_LOGS));
+}
 
 const releases = readdirSync(RELEASES).flatMap(file => file.match(/.+(?=\.entries\.gz$)/) ?? []);
 
@@ -54,6 +60,17 @@ test.each(releases)("random logs lead to the states that %s recorded", release =
     const [format] = Buffer.from(lines[0] ?? "", "base64");
     expect(driver.machine.entryFormat).toBe(format);
   }
+});
+
+describe.each(readdirSync(RELEASES).filter(file => file.endsWith(".logs.br")))("%s", file => {
+  test.each([
+    ["without interruption", false],
+    ["with reloads from snapshots", true],
+  ])("leads to the recorded states and results %s", (_title, reloads) => {
+    const { fields, logs } = readRecording(new URL(file, RELEASES));
+    expect(logs).not.toHaveLength(0);
+    for (const log of logs) replayLog(log, new Set(fields), reloads);
+  });
 });
 
 // The digests were recorded with release 0.3.0, and must never be recorded again with newer code.

@@ -17,7 +17,7 @@ import {
 import { ENTRY_FORMAT } from "../../src/state/index.js";
 import { filesLike, PATHS, ROOT, read } from "./repository.js";
 
-const FILES = new Map(filesLike(/(?<!\.gz|\.png)$/).map(({ path, text }) => [path, text]));
+const FILES = new Map(filesLike(/(?<!\.br|\.gz|\.png)$/).map(({ path, text }) => [path, text]));
 const VERSION = versionOf(FILES);
 const UPGRADES = "docs/operating/upgrades.md";
 const DATE = "2030-01-02";
@@ -40,7 +40,7 @@ describe("the version", () => {
   test("has recorded data once it is released, as every earlier release has", () => {
     const listed: string[] = read("docs/CHANGELOG.md").match(/(?<=^## )\d.*/gm) ?? [];
     expect(listed[0]).toBe(releaseOf(VERSION));
-    const neverRecorded = /\/(0\.1\.0\.backup|0\.[123]\.0\.entries)/;
+    const neverRecorded = /\/(0\.1\.0\.backup|0\.[123]\.0\.entries|0\.[1-8]\.0\.\w+\.logs)/;
     const expected = listed
       .slice(isDevelopment(VERSION) ? 1 : 0)
       .flatMap(recordingsOf)
