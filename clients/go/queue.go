@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,8 +14,7 @@ const maxItemsPerClaim = 100
 // A Queue is a work queue whose items have the type T. Items are stored as JSON by default, so
 // workers in other languages can share the queue. The first push creates the queue.
 //
-// Each item is processed by one worker at a time, and at least once. To configure a queue or read
-// its counts, use [Client.Call] with the queue operations.
+// Each item is processed by one worker at a time, and at least once.
 type Queue[T any] struct {
 	c     *Client
 	name  string
@@ -29,6 +29,12 @@ func NewQueue[T any](c *Client, name string) *Queue[T] {
 // WithCodec returns a copy of q that converts its items with codec instead of as JSON. All
 // producers and workers of the queue must use the same format.
 func (q *Queue[T]) WithCodec(codec Codec[T]) *Queue[T] { return &Queue[T]{q.c, q.name, codec} }
+
+// call adds the queue's name to params, and performs the operation.
+func (q *Queue[T]) call(ctx context.Context, op string, params fields, result any) error {
+	params["name"] = q.name
+	return q.c.Call(ctx, op, params, result)
+}
 
 // Claim waits for items, and returns between one and limit of them. The limit is at most 100. If a
 // [Wait] is over first, Claim returns no items and no error. The caller must end each item with
@@ -180,7 +186,7 @@ func (it *Item[T]) Ack(ctx context.Context, steps ...Step) error {
 
 // Fail reports that the attempt has failed. The item is retried after a delay that grows with each
 // attempt, until the queue's maxAttempts is reached. If cause was created by [Permanent], the item
-// is marked as dead at once.
+// is marked as dead at once. To choose the delay, wrap cause with [RetryIn].
 func (it *Item[T]) Fail(ctx context.Context, cause error) error {
 	return it.settle(ctx, "queue.nack", it.failure(cause), it.c.timeout(ctx))
 }
@@ -252,8 +258,11 @@ func (h *hold) unfinished() fields {
 
 func (it *Item[T]) failure(cause error) fields {
 	params := it.nack("retry")
+	var delayed delayedError
 	if isPermanent(cause) {
 		params["outcome"] = "dead"
+	} else if errors.As(cause, &delayed) {
+		params["delayMs"] = millis(delayed.delay)
 	}
 	if cause != nil {
 		params["error"] = remark(cause.Error())

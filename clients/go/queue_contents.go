@@ -4,26 +4,11 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"slices"
 	"time"
 )
 
-// A Selection chooses items of a queue. The zero value is invalid.
-type Selection struct {
-	valid bool
-	state string
-	group string
-}
-
-// AllItems selects the items in every state, including claimed items.
-func AllItems() Selection { return Selection{valid: true} }
-
-// DeadItems selects the items that are no longer retried.
-func DeadItems() Selection { return Selection{valid: true, state: "dead"} }
-
-// InGroup limits s to one group. An empty name makes the selection invalid.
-func (s Selection) InGroup(name string) Selection {
-	return Selection{s.valid && name != "", s.state, name}
-}
+const maxItemsPerChange = 1000
 
 // A StoredItem describes an item that has been listed, not claimed.
 type StoredItem struct {
@@ -89,34 +74,22 @@ func (q *Queue[T]) Groups(ctx context.Context, o GroupsOptions) ([]QueueGroup, i
 
 // Items yields the selected items, oldest first, without claiming them. It stops after an error.
 func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem, error] {
-	return func(yield func(StoredItem, error) bool) {
-		for after, more := int64(0), true; more; {
-			var items []StoredItem
-			var err error
-			if items, more, err = q.page(ctx, s, after); err != nil {
-				yield(StoredItem{}, err)
-				return
-			}
-			for _, item := range items {
-				if !yield(item, nil) {
-					return
-				}
-				after = item.ID
-			}
-		}
-	}
+	return paged(func(last StoredItem) ([]StoredItem, bool, error) { return q.page(ctx, s, last.ID) })
 }
 
-// Requeue retries the selected dead items, each of them once, and returns their number. After an
-// error, the number covers the items that are known to have been requeued. The caller needs the
-// permissions read and write.
+// Requeue retries the selected dead items, each of them once, and returns their number. It also ends
+// the delay of items that are selected by ID or with [DelayedItems]. After an error, the number
+// covers the items that are known to have been requeued. The permissions are those of [Queue.Purge].
 func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
-	s.state = "dead"
+	if s.state == "" && s.ids == nil {
+		s.state = "dead"
+	}
 	return q.change(ctx, "queue.requeue", s, fields{})
 }
 
-// Purge deletes the selected items and returns their number. The reason is recorded in the audit
-// log, and may be empty. The caller needs the permissions read and write.
+// Purge deletes the selected items and returns their number, which is 0 if they are already gone.
+// The reason is recorded in the audit log, and may be empty. The caller needs the permission write,
+// and also read unless it selects only by ID.
 func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, error) {
 	params := fields{"state": optionalText(s.state), "by": q.c.settings.Owner, "why": optionalText(reason)}
 	return q.change(ctx, "queue.purge", s, params)
@@ -151,19 +124,15 @@ func (q *Queue[T]) change(
 	ctx context.Context, op string, s Selection, common fields,
 ) (changed int, _ error) {
 	for after := int64(0); ; {
-		items, more, err := q.page(ctx, s, after)
-		if len(items) == 0 {
+		ids, more, err := q.nextIDs(ctx, s, after)
+		if len(ids) == 0 {
 			return changed, err
 		}
-		ids := make([]int64, len(items))
-		for i, item := range items {
-			ids[i], after = item.ID, item.ID
-		}
 		params := maps.Clone(common)
-		params["name"], params["ids"] = q.name, ids
+		params["ids"], after = ids, ids[len(ids)-1]
 		var result struct{ Requeued, Purged int }
 		// NO_SUCH_ITEM means that all items of the page have finished or changed their state.
-		if err := q.c.Call(ctx, op, params, &result); err != nil && codeOf(err) != "NO_SUCH_ITEM" {
+		if err := q.call(ctx, op, params, &result); err != nil && codeOf(err) != "NO_SUCH_ITEM" {
 			return changed, err
 		}
 		if changed += result.Requeued + result.Purged; !more {
@@ -172,13 +141,42 @@ func (q *Queue[T]) change(
 	}
 }
 
-// page returns the next items, and whether more items follow.
-func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]StoredItem, bool, error) {
-	if !s.valid {
-		return nil, false, invalid("select AllItems or DeadItems, and do not pass an empty name to InGroup")
+// nextIDs is like page, but reads nothing if s consists only of IDs.
+func (q *Queue[T]) nextIDs(ctx context.Context, s Selection, after int64) ([]int64, bool, error) {
+	if s.ids != nil && s == (Selection{valid: true, ids: s.ids}) {
+		ids := s.idsAfter(after)
+		return ids[:min(len(ids), maxItemsPerChange)], len(ids) > maxItemsPerChange, nil
 	}
-	params := fields{"name": q.name, "state": optionalText(s.state), "afterId": after}
-	params["group"] = optionalText(s.group)
+	items, more, err := q.page(ctx, s, after)
+	ids := make([]int64, len(items))
+	for i, item := range items {
+		ids[i] = item.ID
+	}
+	return ids, more, err
+}
+
+// page returns the next items, and whether more items may follow.
+func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]StoredItem, bool, error) {
+	if err := s.check(); err != nil {
+		return nil, false, err
+	}
+	if s.ids == nil {
+		return q.list(ctx, s, fields{"afterId": after})
+	}
+	// A node lists from an ID onwards, so it returns a later item if the wanted item is gone.
+	for ids := s.idsAfter(after); len(ids) > 0; {
+		items, more, err := q.list(ctx, s, fields{"afterId": ids[0] - 1, "limit": 1})
+		if len(items) == 0 || slices.Contains(ids, items[0].ID) {
+			return items, more, err
+		}
+		ids = s.idsAfter(items[0].ID)
+	}
+	return nil, false, nil
+}
+
+func (q *Queue[T]) list(ctx context.Context, s Selection, params fields) ([]StoredItem, bool, error) {
+	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
+	params["tenant"] = optionalText(s.tenant)
 	var result struct {
 		Items []struct {
 			StoredItem
@@ -187,7 +185,7 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Stored
 		}
 		More bool
 	}
-	if err := q.c.Call(ctx, "queue.items", params, &result); err != nil {
+	if err := q.call(ctx, "queue.items", params, &result); err != nil {
 		return nil, false, err
 	}
 	items := make([]StoredItem, len(result.Items))
@@ -195,5 +193,5 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Stored
 		w.Data, w.Age = w.value(), fromMillis(w.AgeMs)
 		items[i] = w.StoredItem
 	}
-	return items, result.More && len(items) > 0, nil
+	return items, result.More, nil
 }

@@ -110,6 +110,14 @@ func (s *Stub) Outcome() Outcome {
 	return s.node.outcome
 }
 
+// Delay returns the delay that the code passed to Item.Return, or to Item.Fail with
+// [holdfast.RetryIn].
+func (s *Stub) Delay() time.Duration {
+	s.node.mu.Lock()
+	defer s.node.mu.Unlock()
+	return s.node.delay
+}
+
 // Note returns the latest text that the code under test has reported: the error of Item.Fail or
 // Run.Finish, the progress of Annotate, or the value of Proclaim.
 func (s *Stub) Note() string {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -33,6 +34,7 @@ type stubNode struct {
 	ws      *websocket.Conn
 	outcome Outcome
 	note    string
+	delay   time.Duration
 	broken  bool
 }
 
@@ -40,7 +42,10 @@ type stubRequest struct {
 	ID, Probe int64
 	Op        string
 	Hello     *struct{}
-	Params    struct{ Outcome, Error, Note, Progress, Value string }
+	Params    struct {
+		Outcome, Error, Note, Progress, Value string
+		DelayMs                               int64
+	}
 }
 
 func newStubNode(name string, token int64) *stubNode {
@@ -126,6 +131,7 @@ func (n *stubNode) respond(r stubRequest) fields {
 		n.outcome = Done
 	case "queue.nack", "slot.finish":
 		n.outcome, n.note = outcomes[p.Outcome], cmp.Or(p.Error, p.Note, n.note)
+		n.delay = time.Duration(p.DelayMs) * time.Millisecond
 	case "lock.annotate", "election.proclaim":
 		n.note = p.Progress + p.Value
 	}

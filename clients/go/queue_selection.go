@@ -1,0 +1,57 @@
+package holdfast
+
+import "slices"
+
+// A Selection chooses items of a queue. Its methods return a narrower copy. The zero value is
+// invalid, and a missing name or ID never selects further items.
+type Selection struct {
+	valid                bool
+	state, group, tenant string
+	// ids is sorted, or nil to allow any ID. The pointer keeps the type comparable.
+	ids *[]int64
+}
+
+// AllItems selects the items in every state, including claimed items.
+func AllItems() Selection { return Selection{valid: true} }
+
+// DeadItems selects the items that are no longer retried.
+func DeadItems() Selection { return Selection{valid: true, state: "dead"} }
+
+// DelayedItems selects the items that are waiting for a delay, a time or a retry.
+func DelayedItems() Selection { return Selection{valid: true, state: "delayed"} }
+
+// ItemsByID selects the given items in every state. Without IDs, it selects nothing.
+func ItemsByID(ids ...int64) Selection { return AllItems().WithIDs(ids...) }
+
+// WithIDs limits s to the given items. Without IDs, it selects nothing.
+func (s Selection) WithIDs(ids ...int64) Selection {
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	s.valid, s.ids = s.valid && (len(ids) == 0 || ids[0] > 0), &ids
+	return s
+}
+
+// InGroup limits s to one group. An empty name makes the selection invalid.
+func (s Selection) InGroup(name string) Selection {
+	s.valid, s.group = s.valid && name != "", name
+	return s
+}
+
+// OfTenant limits s to one tenant of a queue that has tenants. An empty name makes the selection
+// invalid.
+func (s Selection) OfTenant(name string) Selection {
+	s.valid, s.tenant = s.valid && name != "", name
+	return s
+}
+
+func (s Selection) check() error {
+	if !s.valid {
+		return invalid("the selection is invalid; start with a function such as DeadItems or " +
+			"ItemsByID, and pass no empty name and no ID below 1")
+	}
+	return nil
+}
+
+func (s Selection) idsAfter(id int64) []int64 {
+	first, _ := slices.BinarySearch(*s.ids, id+1)
+	return (*s.ids)[first:]
+}
