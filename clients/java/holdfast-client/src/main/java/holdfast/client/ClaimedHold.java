@@ -28,11 +28,41 @@ abstract class ClaimedHold extends BaseHold {
             default -> operation.equals("queue.ack") ? Outcome.SUCCESS : Outcome.STOPPED;
           };
     } catch (HoldfastException e) {
-      unrecorded = e;
-      if (!(e instanceof LockLostException)) {
-        state.lease.retire(); // The work would otherwise stay claimed.
+      giveUp(e);
+      throw e;
+    }
+  }
+
+  /**
+   * Records a success with steps that the cluster may reject. The handler is then still the holder,
+   * so the deadlines are watched until the response has arrived.
+   */
+  void settleUnlessRejected(String operation, Fields params) {
+    isSettled = true;
+    state.isSettling = true;
+    try {
+      core.transport.settleOn(state.lease.id, operation, params, Clock.NEVER);
+      outcome = Outcome.SUCCESS;
+      state.endWork();
+    } catch (HoldfastException e) {
+      if (e instanceof LockLostException || e.outcome() == HoldfastException.Outcome.UNKNOWN) {
+        state.endWork();
+      }
+      isSettled = state.isEnding();
+      // If another thread made this call, the handler may have returned meanwhile.
+      if (state.isEnding()) {
+        giveUp(e);
       }
       throw e;
+    } finally {
+      state.isSettling = false;
+    }
+  }
+
+  private void giveUp(HoldfastException failure) {
+    unrecorded = failure;
+    if (!(failure instanceof LockLostException)) {
+      state.lease.retire(); // The work would otherwise stay claimed.
     }
   }
 

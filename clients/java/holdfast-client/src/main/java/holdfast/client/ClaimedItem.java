@@ -3,16 +3,21 @@ package holdfast.client;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.time.Duration;
-import java.util.Collections;
-import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 
 /** An item whose value has not been decoded until its handler's thread runs. */
 final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
+  /** The longest delay that a node accepts. */
+  private static final long MAX_DELAY_MS = Duration.ofDays(366).toMillis();
+
   private final String queue;
   private final Fields fields;
   private volatile T value;
+
+  /** The result of a failed check. It does not count if {@link #ackWith} has ended the claim. */
+  private volatile Loss foundLoss;
 
   ClaimedItem(Core core, HoldState state, String queue, Fields fields) {
     super(core, state);
@@ -55,14 +60,39 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
 
   @Override
   public Map<String, String> labels() {
-    Map<String, String> labels = new LinkedHashMap<>();
-    fields.object("labels").map().forEach((label, text) -> labels.put(label, String.valueOf(text)));
-    return Collections.unmodifiableMap(labels);
+    return fields.texts("labels");
   }
 
   @Override
   public void ack() {
+    checkNotSettling();
     settle("queue.ack", reference());
+  }
+
+  @Override
+  public void ackWith(AckStep... steps) {
+    checkNotSettling();
+    var all = Stream.concat(Stream.of(new AckStep("ack", reference())), Stream.of(steps));
+    try {
+      settleUnlessRejected(
+          "kv.txn", Fields.of("success", all.map(step -> step.fields.map()).toList()));
+    } finally {
+      reportFoundLoss();
+    }
+  }
+
+  /** A second acknowledgement could delete the item without the steps of the first. */
+  private void checkNotSettling() {
+    if (state.isSettling) {
+      throw new IllegalStateException(
+          "ackWith is in progress for " + state.name + "; wait for its result");
+    }
+  }
+
+  @Override
+  public void failWithDelay(String error, Duration delay) {
+    long delayMs = Math.min(Clock.millis("the delay", delay), MAX_DELAY_MS);
+    settle("queue.nack", failure(error).with("delayMs", delayMs));
   }
 
   @Override
@@ -87,9 +117,21 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
     state.extended(call("queue.extend", reference()), sentAtMs);
   }
 
-  /** Fails and tells the handler to stop if the item was purged. */
+  /** Tells the handler to stop if the item was purged. */
   void verify() {
-    call("kv.txn", Fields.of("heldBy", Map.of("queue", queue, "token", token())));
+    Fields check = Fields.of("heldBy", Map.of("queue", queue, "token", token()));
+    try {
+      core.transport.callOn(state.lease.id, "kv.txn", check, 0);
+    } catch (LockLostException e) {
+      foundLoss = e.loss();
+      reportFoundLoss();
+    }
+  }
+
+  private void reportFoundLoss() {
+    if (foundLoss != null && !state.isSettling) {
+      state.lose(foundLoss);
+    }
   }
 
   Fields reference() {

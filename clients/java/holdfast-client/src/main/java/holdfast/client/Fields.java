@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
+import java.time.Duration;
 import java.util.Base64;
+import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 
 /** The parameters of a request, or the fields of a response. Instances are never modified. */
 record Fields(Map<String, Object> map) {
@@ -72,6 +75,25 @@ record Fields(Map<String, Object> map) {
   /** Returns 0 if the field is absent. */
   long number(String name) {
     return map.get(name) instanceof Number number ? number.longValue() : 0;
+  }
+
+  Optional<String> optionalText(String name) {
+    return Optional.of(text(name)).filter(text -> !text.isEmpty());
+  }
+
+  /** Reads milliseconds. Returns zero if the field is absent. */
+  Duration duration(String name) {
+    return Duration.ofMillis(number(name));
+  }
+
+  Optional<Fields> optionalObject(String name) {
+    return Optional.ofNullable(map.get(name)).map(Fields::from);
+  }
+
+  Map<String, String> texts(String name) {
+    Map<String, String> texts = new LinkedHashMap<>();
+    object(name).map.forEach((key, text) -> texts.put(key, String.valueOf(text)));
+    return Collections.unmodifiableMap(texts);
   }
 
   boolean flag(String name) {

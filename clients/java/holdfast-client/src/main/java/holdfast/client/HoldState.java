@@ -72,6 +72,9 @@ final class HoldState {
   /** The thread that requested a lock, or null if this is no lock. */
   volatile Thread requester;
 
+  /** Whether the work is waiting for the cluster to accept or reject its result. */
+  volatile boolean isSettling;
+
   private final Core core;
   private final AtomicReference<Status> status =
       new AtomicReference<>(new Status(null, false, false, false));
@@ -385,6 +388,10 @@ final class HoldState {
             later(
                 stopMs(),
                 () -> {
+                  if (isSettling) {
+                    whenStuck(report); // An outage is not the fault of the work.
+                    return;
+                  }
                   String message =
                       "the function for "
                           + name

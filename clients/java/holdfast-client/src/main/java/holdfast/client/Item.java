@@ -41,8 +41,32 @@ public interface Item<T> extends Hold {
    */
   void ack();
 
+  /**
+   * Like {@link #ack}, but applies the steps atomically with the acknowledgement, so that their
+   * effects happen exactly once.
+   *
+   * <p>If the cluster rejects a step, for example with {@code QUEUE_FULL}, nothing is applied and
+   * the item stays claimed. Let the exception fail the attempt, or settle the item in another way.
+   * A handler that catches the exception and returns acknowledges the item without the steps.
+   *
+   * @throws UnsupportedOperationException from a test double that does not override this method
+   */
+  default void ackWith(AckStep... steps) {
+    throw new UnsupportedOperationException("this Item does not implement ackWith");
+  }
+
   /** Counts a failed attempt. The item is retried, unless its attempts are used up. */
   void fail(String error);
+
+  /**
+   * Like {@link #fail}, but the item is retried after this delay, at most 366 days, instead of the
+   * queue's delay.
+   *
+   * @throws UnsupportedOperationException from a test double that does not override this method
+   */
+  default void failWithDelay(String error, Duration delay) {
+    throw new UnsupportedOperationException("this Item does not implement failWithDelay");
+  }
 
   /**
    * Marks the item as dead, without further attempts. Throwing {@link PermanentFailureException}

@@ -62,7 +62,11 @@ final class QueueWorker<T> extends ClaimingWorker {
         !busy.isEmpty()
             && busy.stream()
                 .allMatch(
-                    state -> stuck.contains(state) && state.isPastLimit() && !state.isEnding());
+                    state ->
+                        stuck.contains(state)
+                            && state.isPastLimit()
+                            && !state.isEnding()
+                            && !state.isSettling);
     stuckSinceMs = areAllStuck ? Math.min(stuckSinceMs, Clock.now()) : Clock.NEVER;
     if (Clock.now() >= stuckSinceMs + 2 * ttlMs) {
       List<String> items = busy.stream().map(state -> state.name).toList();

@@ -1,6 +1,9 @@
 package holdfast.client;
 
+import java.util.List;
 import java.util.Objects;
+import java.util.function.Consumer;
+import java.util.stream.Stream;
 
 /**
  * A queue whose items are retried until a worker acknowledges them. The first push creates it.
@@ -19,26 +22,39 @@ public final class WorkQueue<T> {
   private final Core core;
   private final String name;
   private final Codec<T> codec;
+  private final QueueCalls calls;
+  private final QueueContents contents;
 
   WorkQueue(Core core, String name, Codec<T> codec) {
     this.core = core;
     this.name = Objects.requireNonNull(name);
     this.codec = Objects.requireNonNull(codec);
+    this.calls = new QueueCalls(core, name);
+    this.contents = new QueueContents(calls);
   }
 
   /** Adds an item. Items keep the order of pushes that have returned one after the other. */
   public Pushed push(T value, PushOption... options) {
-    byte[] bytes;
-    try {
-      bytes = codec.encode(value);
-    } catch (Exception e) {
-      throw new IllegalArgumentException("the item cannot be encoded: " + e.getMessage(), e);
+    return pushed(calls.call("queue.push", PushEntry.of(value, options).encode(codec)));
+  }
+
+  /** Adds up to 1,000 items atomically, and returns their results in the same order. */
+  public List<Pushed> pushAll(List<? extends PushEntry<? extends T>> entries) {
+    if (entries.isEmpty()) {
+      return List.of();
     }
-    Fields params = Fields.of("name", name).withBytes("value", bytes);
-    for (PushOption option : options) {
-      params = params.plus(option.fields);
-    }
-    Fields response = core.transport.call("queue.push", params);
+    var items = entries.stream().map(entry -> entry.encode(codec).map()).toList();
+    return calls.call("queue.push", Fields.of("items", items)).objects("items").stream()
+        .map(WorkQueue::pushed)
+        .toList();
+  }
+
+  /** Returns a step that adds an item as part of {@link Item#ackWith}. */
+  public AckStep pushStep(T value, PushOption... options) {
+    return new AckStep("push", PushEntry.of(value, options).encode(codec).with("name", name));
+  }
+
+  private static Pushed pushed(Fields response) {
     return new Pushed(response.number("id"), response.flag("duplicate"));
   }
 
@@ -47,5 +63,61 @@ public final class WorkQueue<T> {
     Objects.requireNonNull(handler);
     return WorkerBuilder.forQueue(
         core, settings -> new QueueWorker<>(core, name, codec, handler, settings));
+  }
+
+  /**
+   * Changes the settings that the customizer sets, for all producers and workers, as in {@code
+   * configure(settings -> settings.maxAttempts(5))}.
+   */
+  public void configure(Consumer<QueueSettingsSpec> settings) {
+    calls.call("queue.configure", new QueueSettingsSpec().collect(settings));
+  }
+
+  /**
+   * Stops new claims on all workers. Pushes and running handlers continue. The reason is shown to
+   * operators, and may be empty.
+   */
+  public void pause(String reason) {
+    calls.call("queue.configure", calls.because(reason).with("paused", true));
+  }
+
+  /** Allows claims again after {@link #pause}. */
+  public void resume() {
+    calls.call("queue.configure", Fields.of("paused", false));
+  }
+
+  /** Returns the settings and counts. An unused queue has the default settings. */
+  public QueueInspection inspect() {
+    return new QueueInspection(calls.call("queue.inspect", Fields.NONE));
+  }
+
+  /** Returns the calls that configure, limit, pause and list this queue's tenants. */
+  public QueueTenants tenants() {
+    return new QueueTenants(calls);
+  }
+
+  /** Lists the selected items, oldest first. The stream fetches them page by page. */
+  public Stream<ListedItem<T>> items(ItemSelection selection) {
+    return contents.items(selection).map(fields -> new ListedItem<>(fields, codec));
+  }
+
+  /**
+   * Retries the selected dead items, and returns their number. This also ends the delay of items
+   * that are selected by ID or with {@link ItemSelection#delayed}. Permissions and failures are as
+   * for {@link #purge}.
+   */
+  public int requeue(ItemSelection selection) {
+    return contents.requeue(selection);
+  }
+
+  /**
+   * Deletes the selected items and returns their number, which is 0 if they are already gone. The
+   * reason is recorded in the audit log, and may be empty.
+   *
+   * <p>The caller needs the permission {@code write}, and also {@code read} unless it selects only
+   * by ID. The items are deleted in batches, so an exception describes only the last batch.
+   */
+  public int purge(ItemSelection selection, String reason) {
+    return contents.purge(selection, reason);
   }
 }

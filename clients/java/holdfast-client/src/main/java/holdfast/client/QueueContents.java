@@ -1,0 +1,82 @@
+package holdfast.client;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/** Lists and changes the selected items of a queue. */
+final class QueueContents {
+  private static final int MAX_ITEMS_PER_CHANGE = 1000;
+
+  private final QueueCalls queue;
+
+  QueueContents(QueueCalls queue) {
+    this.queue = queue;
+  }
+
+  Stream<Fields> items(ItemSelection selection) {
+    return pages(selection).flatMap(List::stream);
+  }
+
+  int requeue(ItemSelection selection) {
+    boolean isExplicit = selection.ids != null || selection.filter.has("state");
+    return batches(isExplicit ? selection : selection.with("state", "dead"))
+        .mapToInt(ids -> change("queue.requeue", Fields.of("ids", ids), "requeued"))
+        .sum();
+  }
+
+  int purge(ItemSelection selection, String reason) {
+    // The state spares an item that was requeued or claimed after the listing.
+    Fields params = queue.because(reason).with("state", selection.filter.map().get("state"));
+    return batches(selection)
+        .mapToInt(ids -> change("queue.purge", params.with("ids", ids), "purged"))
+        .sum();
+  }
+
+  private int change(String operation, Fields params, String count) {
+    try {
+      return (int) queue.call(operation, params).number(count);
+    } catch (HoldfastException e) {
+      if (e.is("NO_SUCH_ITEM")) {
+        return 0;
+      }
+      throw e;
+    }
+  }
+
+  /** Changes name their items by ID, so an item that dies again is not changed twice. */
+  private Stream<List<Long>> batches(ItemSelection selection) {
+    if (selection.ids == null || !selection.filter.map().isEmpty()) {
+      return pages(selection).map(page -> page.stream().map(item -> item.number("id")).toList());
+    }
+    List<Long> ids = List.copyOf(selection.ids);
+    return Stream.iterate(0, from -> from < ids.size(), from -> from + MAX_ITEMS_PER_CHANGE)
+        .map(from -> ids.subList(from, Math.min(ids.size(), from + MAX_ITEMS_PER_CHANGE)));
+  }
+
+  private Stream<List<Fields>> pages(ItemSelection selection) {
+    return Page.stream(last -> page(selection, last.number("id")));
+  }
+
+  private Page page(ItemSelection selection, long afterId) {
+    if (selection.ids == null) {
+      return list(selection.filter.with("afterId", afterId));
+    }
+    // A node lists from an ID onwards, so it returns a later item if the wanted item is gone.
+    for (Long wanted = selection.ids.higher(afterId); wanted != null; ) {
+      Page page = list(selection.filter.with("afterId", wanted - 1).with("limit", 1));
+      if (page.entries().isEmpty()) {
+        break;
+      }
+      long found = page.entries().get(0).number("id");
+      if (selection.ids.contains(found)) {
+        return page;
+      }
+      wanted = selection.ids.higher(found);
+    }
+    return Page.EMPTY;
+  }
+
+  private Page list(Fields params) {
+    return Page.of(queue.call("queue.items", params), "items");
+  }
+}
