@@ -12,10 +12,17 @@ export interface Asking {
   readonly timeoutMs: number;
 }
 
+/** A node that is not upgraded yet sees nothing to finalize, but lists the upgraded members. */
+function forNewestMember(status: UpgradeStatus): UpgradeStatus {
+  const newestFormat = Math.max(...status.members.map(one => one.newestFormat ?? 0));
+  if (newestFormat <= status.newestFormat) return status;
+  return { ...status, newestFormat, isPending: true, enables: [] };
+}
+
 /** Returns null if the node's release is too old. */
 async function statusOf(client: Client, timeoutMs: number): Promise<UpgradeStatus | null> {
   try {
-    return await client.call("cluster.releases", {}, { timeoutMs });
+    return forNewestMember(await client.call("cluster.releases", {}, { timeoutMs }));
   } catch (error) {
     if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION") return null;
     throw error;

@@ -76,6 +76,6 @@ export type {
   TxnResult,
   TxnStepResult,
 } from "./txn.js";
-export { notUpgraded } from "./upgrade-error.js";
+export { notUpgraded, unexpectedFormat } from "./upgrade-error.js";
 export { buildVersion, isBefore080 } from "./version.js";
 export { ordinal, plural, shellWord } from "./words.js";

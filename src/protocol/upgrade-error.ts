@@ -1,4 +1,4 @@
-/** The error with which both a node and the command line reject finalizing an upgrade. */
+/** The errors with which both a node and the command line reject finalizing an upgrade. */
 
 interface MemberRelease {
   readonly name: string;
@@ -29,4 +29,17 @@ export function notUpgraded(members: readonly MemberRelease[], format: number): 
       "member, or remove a member that is gone for good, and then finalize again",
     details: { tooOld: old.map(({ name }) => name), unreachable },
   };
+}
+
+/** The error for a caller who expects the format `to`, while finalizing would lead to `newest`. */
+export function unexpectedFormat(to: number, newest: number) {
+  const advice =
+    to > newest
+      ? "Start a release with that format on every member, and then finalize again"
+      : `Read the upgrade notes for format ${newest}, and then finalize to that format`;
+  return {
+    code: "INVALID_PARAMETER",
+    message: `the upgrade was not finalized: finalizing leads to log format ${newest}, not ${to}. ${advice}`,
+    details: { parameter: "to" },
+  } as const;
 }

@@ -381,7 +381,10 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   ],
   "cluster.transfer": [[{}, { to: "n4" }], [{ to: "" }]],
   "cluster.releases": [[{}], [{ a: 1 }]],
-  "cluster.finalize": [[{}], [{ a: 1 }]],
+  "cluster.finalize": [
+    [{}, { to: 10 }],
+    [{ a: 1 }, { to: 0 }],
+  ],
   "auth.status": [[{}], [{ a: 1 }]],
   "auth.whoami": [[{}], [{ a: 1 }]],
   "auth.login": [[{ user: "ana", password: "p" }], [{ user: "ana" }]],

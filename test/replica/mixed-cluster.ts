@@ -1,15 +1,15 @@
-/** A cluster whose members can stand in for the release with the base format. */
+/** A cluster whose members can stand in for an earlier release. */
 import { RPC } from "../../src/replica/kernel/rpc/wire.js";
 import { BASE_ENTRY_FORMAT } from "../../src/state/index.js";
 import { Cluster } from "./cluster.js";
 
 export class MixedCluster extends Cluster {
-  /** The members that report the base format, and do not know the request to open another. */
+  /** The members that report `oldFormat`, and do not answer the request to open a format. */
   readonly old: Set<number>;
   /** The members that are not running. */
   readonly down = new Set<number>();
 
-  constructor(old: readonly number[], nodes = 3) {
+  constructor(old: readonly number[], nodes = 3, oldFormat: number = BASE_ENTRY_FORMAT) {
     super(nodes);
     this.old = new Set(old);
     this.logs.askFate = (_from, { id }, [, code]) =>
@@ -19,14 +19,14 @@ export class MixedCluster extends Cluster {
       log.request = (node, question, done) =>
         request(node, question, answer => {
           const isOld = answer !== null && question[1] === RPC.entryFormat && this.old.has(node);
-          done(isOld ? Uint8Array.of(BASE_ENTRY_FORMAT) : answer);
+          done(isOld ? Uint8Array.of(oldFormat) : answer);
         });
     }
   }
 
   /** Returns a cluster that began with the older release, and whose members are all upgraded. */
-  static upgraded(nodes = 3): MixedCluster {
-    const s = new MixedCluster([nodes], nodes);
+  static upgraded(nodes = 3, oldFormat?: number): MixedCluster {
+    const s = new MixedCluster([nodes], nodes, oldFormat);
     s.loop.advance(1_000);
     s.put();
     s.old.clear();

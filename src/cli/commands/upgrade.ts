@@ -1,7 +1,7 @@
 /** `upgrade` shows whether an upgrade can still be rolled back, and finalizes it. */
-import type { Command } from "commander";
-import { HoldfastError } from "holdfast-client";
-import { notUpgraded } from "holdfast-protocol";
+import { type Command, InvalidArgumentError } from "commander";
+import { type Client, HoldfastError } from "holdfast-client";
+import { notUpgraded, unexpectedFormat, type WireResultOf } from "holdfast-protocol";
 import { isConfirmed } from "../confirmation.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
@@ -12,7 +12,10 @@ import { type Asking, type UpgradeStatus as Status, upgradeStatusOf } from "../u
 
 interface FinalizeOptions extends CommonOptions {
   readonly yes?: boolean;
+  readonly to?: number;
 }
+
+type Finalized = WireResultOf<"cluster.finalize">;
 
 /** The node needs several seconds to give up on a frozen member, and must have time to name it. */
 const ASKING_MEMBERS_MS = 20_000;
@@ -39,12 +42,13 @@ function describe(status: Status): string {
   const parts = [membersTable(status)];
   if (isPending) {
     const gains = enables.map(text => paragraph(`- ${text}`));
+    const change = `Finalizing changes the log format to ${newestFormat}`;
     parts.push(
       paragraph(
         `The upgrade is not finalized. The cluster uses log format ${format}, and can return to ` +
           `release ${oldestRelease} or later.`,
       ),
-      [`Finalizing changes the log format to ${newestFormat}, which enables:`, ...gains].join("\n"),
+      gains.length === 0 ? `${change}.` : [`${change}, which enables:`, ...gains].join("\n"),
     );
   } else {
     parts.push(paragraph(`There is nothing to finalize. ${finalText(format, oldestRelease)}`));
@@ -83,7 +87,10 @@ function status(): Command {
 const FINALIZE_HELP = `
 Afterwards, older releases can open neither the data directories nor new backups,
 so take a backup first. Every member, including standbys, must be running the
-new release. Repeating the command is harmless.`;
+new release. Repeating the command is harmless.
+
+In a script, pass --to. The command then does nothing if the cluster has reached
+that format, and fails without effect if it would change to another format.`;
 
 async function confirm(found: Status): Promise<boolean> {
   if (process.stdin.isTTY !== true) {
@@ -95,22 +102,48 @@ async function confirm(found: Status): Promise<boolean> {
   return isConfirmed("Afterwards, only a backup from before this step leads back. Finalize?");
 }
 
+/** The newest format of release 0.9.0, whose nodes reject the parameter `to`. */
+const UNGUARDED_FORMAT = 9;
+
+/** Names the format, because the request may reach a newer node than the status came from. */
+async function openFormat(client: Client, to: number, timeoutMs: number): Promise<Finalized> {
+  try {
+    return await client.call("cluster.finalize", { to }, { timeoutMs });
+  } catch (error) {
+    const isOldNode = error instanceof HoldfastError && error.code === "UNKNOWN_FIELD";
+    if (!isOldNode || to !== UNGUARDED_FORMAT) throw error;
+    return client.call("cluster.finalize", {}, { timeoutMs });
+  }
+}
+
+function report({ json, print, printJson }: Context, result: Finalized): number {
+  const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
+  if (json) printJson(result);
+  else print(paragraph(`${outcome} ${finalText(result.format, result.oldestRelease)}`));
+  return EXIT.done;
+}
+
 async function runFinalize(context: Context, options: FinalizeOptions): Promise<number> {
-  const { client, json, print, printJson, say } = context;
+  const { client, say } = context;
   const found = await upgradeStatusOf(client, asking(options));
-  // The question would be pointless, and an older node does not know the request.
+  const { format, newestFormat, oldestRelease } = found;
+  const { to = newestFormat } = options;
+  if (options.to !== undefined && format >= to)
+    return report(context, { format, oldestRelease, wasPending: false });
+  // The question would be pointless, and an older node cannot make these checks.
+  if (to !== newestFormat) throw new HoldfastError(unexpectedFormat(to, newestFormat));
   const obstacle = found.isPending ? obstacleOf(found) : null;
   if (obstacle !== null) throw new HoldfastError(obstacle);
   if (found.isPending && options.yes !== true && !(await confirm(found))) {
     say("the upgrade was not finalized");
     return EXIT.negative;
   }
-  const { timeoutMs } = asking(options);
-  const result = await client.call("cluster.finalize", {}, { timeoutMs });
-  const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
-  if (json) printJson(result);
-  else print(paragraph(`${outcome} ${finalText(result.format, result.oldestRelease)}`));
-  return EXIT.done;
+  return report(context, await openFormat(client, to, asking(options).timeoutMs));
+}
+
+function logFormat(text: string): number {
+  if (/^[1-9]\d{0,2}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Give a log format, such as 10; see holdfast upgrade status.");
 }
 
 function finalize(): Command {
@@ -118,6 +151,7 @@ function finalize(): Command {
   const command = clusterCommand("finalize", description)
     .alias("finalise")
     .option("-y, --yes", "do not ask for confirmation")
+    .option("--to <format>", "change only to this log format", logFormat)
     .addHelpText("after", FINALIZE_HELP);
   return action<FinalizeOptions>(command, (_, options) =>
     withContext(options, context => runFinalize(context, options)),

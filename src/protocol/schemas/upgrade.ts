@@ -30,7 +30,14 @@ export const UpgradeStatusResult = record({
   ),
 });
 
-export const FinalizeUpgradeParams = record({});
+export const FinalizeUpgradeParams = record({
+  to: Type.Optional(
+    count(
+      "The expected log format. Nothing changes if the cluster has reached it, and the call fails if it would open another format.",
+      1,
+    ),
+  ),
+});
 export const FinalizeUpgradeResult = record({
   format: Format,
   oldestRelease: OldestRelease,

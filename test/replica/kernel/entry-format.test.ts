@@ -37,6 +37,23 @@ describe("a new cluster", () => {
     expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
   });
 
+  test("opens only format 9 if a member reported it before the last member started", () => {
+    const s = new MixedCluster([2], 3, 9);
+    s.down.add(3);
+    s.put();
+    s.old.clear();
+    s.down.clear();
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT, 9]);
+  });
+
+  test("does not count a late reply as consent to format 9", () => {
+    const s = new MixedCluster([2, 3], 3, 9);
+    const { request } = s.log(1);
+    s.log(1).request = (node, question, done) =>
+      request(node, question, answer => s.loop.after(node === 3 ? 2_000 : 0, () => done(answer)));
+    expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+  });
+
   test("is no longer new for a later term of its first leader", () => {
     const s = new MixedCluster([]);
     s.down.add(3);
@@ -100,6 +117,7 @@ describe("an existing cluster", () => {
   test.each([
     [7, BASE_ENTRY_FORMAT],
     [BASE_ENTRY_FORMAT, BASE_ENTRY_FORMAT],
+    [9, 9],
     [ENTRY_FORMAT, ENTRY_FORMAT],
   ])("that is restored from a backup in format %i uses format %i", (before, after) => {
     const upgrade = writeFormat(before);

@@ -3,7 +3,7 @@
  * can name a leader whose release does not know the request. The leader asks again before it opens
  * the format (`kernel/proposals/entry-format.ts`).
  */
-import { notUpgraded, type ResultOf } from "holdfast-protocol";
+import { notUpgraded, type ResultOf, unexpectedFormat } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
 import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { LogMember } from "../../../log/port/index.js";
@@ -120,7 +120,10 @@ export const upgradeStatus: Handler<"cluster.releases"> = call =>
 export const finalizeUpgrade: Handler<"cluster.finalize"> = call =>
   linearizable(call, () => {
     const { formats } = call.core;
-    if (formats.applied >= formats.newest) succeed(call, false);
+    // The leader opens exactly this node's newest format, whichever release the leader runs.
+    const { to = formats.newest } = call.params;
+    if (formats.applied >= to) succeed(call, false);
+    else if (to !== formats.newest) call.fail(unexpectedFormat(to, formats.newest));
     else
       askReleases(call.core, members => {
         const failure = notUpgraded(members, formats.newest);

@@ -58,6 +58,8 @@ export class EntryFormat {
    * the cluster has meanwhile run an older release, so the choice ends with the term.
    */
   #isChoosing = false;
+  /** The lowest format that a member has reported to the first leader of a new cluster. */
+  #lowest = Number.POSITIVE_INFINITY;
   #ticks = 0;
 
   constructor(ports: EntryFormatPorts) {
@@ -120,8 +122,10 @@ export class EntryFormat {
   #choose(term: Term): void {
     this.#ask(replies => {
       if (this.#term !== term || !this.#isChoosing) return;
-      const format = Math.min(this.newest, ...replies.values());
-      // A member with an older release decides the matter, even if other members have not started.
+      // A member with an older release decides the matter, even if that member is upgraded before
+      // the other members have started.
+      const format = Math.min(this.#lowest, ...replies.values());
+      this.#lowest = format;
       if (format <= BASE_ENTRY_FORMAT) this.#isChoosing = false;
       else if (this.#without(format, replies).length === 0 && this.#append(format))
         this.#isChoosing = false;
@@ -172,7 +176,8 @@ export class EntryFormat {
     for (const { id } of others)
       rpc.call(id, READS_FORMAT, "newest", format => {
         // A late confirmation counts as missing, so the round fails instead of using old replies.
-        if (format !== null && (format < this.newest || nowMs() <= lateMs)) replies.set(id, format);
+        if (format !== null && (format <= BASE_ENTRY_FORMAT || nowMs() <= lateMs))
+          replies.set(id, format);
         if (--awaited === 0) done(replies);
       });
   }

@@ -89,6 +89,36 @@ test.each([1, 2])("finalizing through node %i is audited, and can be repeated", 
   expect(s.audit).toMatchObject([event, event]);
 });
 
+test("a cluster on format 9 keeps it under a new leader, and lists only later features", () => {
+  const s = MixedCluster.upgraded(3, 9);
+  s.logs.elect(s.log(2));
+  expect(s.put(2)).toEqual([9]);
+  const status = statusOf(s);
+  expect(status).toMatchObject({ format: 9, isPending: true, oldestRelease: "0.9.0" });
+  expect(status.enables.join()).not.toContain("tenants");
+});
+
+test.each([
+  [8, 8, "ok", 8],
+  [8, 9, "INVALID_PARAMETER", 8],
+  [8, ENTRY_FORMAT, "ok", ENTRY_FORMAT],
+  [9, 8, "ok", 9],
+  [9, 9, "ok", 9],
+  [9, ENTRY_FORMAT, "ok", ENTRY_FORMAT],
+  [9, ENTRY_FORMAT + 1, "INVALID_PARAMETER", 9],
+  [ENTRY_FORMAT, ENTRY_FORMAT + 1, "INVALID_PARAMETER", ENTRY_FORMAT],
+])("on format %i, finalizing to %i returns %s and leaves format %i", (from, to, code, format) => {
+  const s = MixedCluster.upgraded(3, from);
+  expect(s.code(s.client(2).call("cluster.finalize", { to }))).toBe(code);
+  expect(s.put().at(-1)).toBe(format);
+});
+
+test("the leader opens the format that a node of an earlier release requests", () => {
+  const s = MixedCluster.upgraded();
+  s.log(1).host.onRequest(nodeId(2), Uint8Array.of(1, RPC.openFormat, 9), () => {});
+  expect(s.put()).toEqual([BASE_ENTRY_FORMAT, 9]);
+});
+
 test("concurrent requests both succeed, and no later entry has the older format", () => {
   const s = MixedCluster.upgraded();
   s.logs.autoCommit = false;
