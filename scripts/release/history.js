@@ -14,7 +14,7 @@ export const CHANGELOG = "docs/CHANGELOG.md";
 export const FORMATS = "src/state/formats.ts";
 export const UNRELEASED = "not released";
 /** `BASE_ENTRY_FORMAT`. A cluster can stay on this format under every later release. */
-const BASE_FORMAT = 8;
+export const BASE_FORMAT = 8;
 
 const TABLE_PAGE = "docs/operating/upgrades.md";
 const TABLE_HEAD =

@@ -216,10 +216,10 @@ async function dropKeys({ write, done }, name) {
 
 /**
  * Snapshots and log entries have separate encodings, so both must contain these features.
- * @type {(node: Recorder, leases: any[], name: string, isFinalized: boolean) => Promise<Read[]>}
+ * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
  */
-const writeFeatures = async (node, leases, place, isFinalized) => [
-  ...(isFinalized ? await shareQueue(node, leases, `tenants-${place}`) : []),
+const writeFeatures = async (node, leases, place, format) => [
+  ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
   ...(await defineJob(node, leases, place)),
   ...(await dividePartitions(node, leases, `feeds-${place}`)),
   ...(await labelItems(node, `labelled-${place}`)),
@@ -355,19 +355,20 @@ const readsOf = ({ writes }, { held, over, leases: [session] }) => [
 
 /**
  * Returns the writes with their responses, and the reads that show their effects. `afterSnapshot`
- * runs between the writes that a snapshot must contain and the remaining writes. Unless the
- * cluster `isFinalized`, it gets only the writes that the base format allows.
- * @type {(node: Recorder, afterSnapshot: () => unknown, isFinalized?: boolean) => Promise<any>}
+ * runs between the writes that a snapshot must contain and the remaining writes. The cluster
+ * gets only the writes that its log format allows.
+ * @type {(node: Recorder, afterSnapshot: () => unknown) => Promise<any>}
  */
-export async function writeEverything(node, afterSnapshot, isFinalized = false) {
+export async function writeEverything(node, afterSnapshot) {
+  const { format } = await node.done("cluster/releases", {});
   await fill(node, "before");
   await writeKeys(node);
   const locks = await writeLocks(node);
   const { held, leases } = locks;
-  const inSnapshot = await writeFeatures(node, leases, "in-snapshot", isFinalized);
+  const inSnapshot = await writeFeatures(node, leases, "in-snapshot", format);
   await fill(node, "between");
   await afterSnapshot();
-  const inLog = await writeFeatures(node, leases, "in-log", isFinalized);
+  const inLog = await writeFeatures(node, leases, "in-log", format);
   const claims = await claimRuns(node, leases);
   await writeQueues(node, leases);
   await writeUsers(node);

@@ -117,7 +117,7 @@ async function stopSnapshots() {
   node = start();
   await ready();
 }
-const content = await writeEverything(recorder, stopSnapshots, earlier === undefined);
+const content = await writeEverything(recorder, stopSnapshots);
 await done("recovery/update", { releaseSequences: true });
 // The standby is removed again, so that a node that opens the directory does not dial its address.
 const peerUrls = [`http://127.0.0.1:${await freePort()}`];

@@ -52,14 +52,20 @@ const UPGRADES = RECORDED.filter(isWanted).map(release => ({
   }),
 }));
 
-const ROLLBACKS = PEER_RELEASES.map(release => ({
-  title: `${release.version} reads this version`,
+/** The creator of a cluster chooses its format, which every later release must also read. */
+const RETURNS = PEER_RELEASES.flatMap((release, at) =>
+  PEER_RELEASES.slice(at).map(creator => ({ release, creator })),
+);
+
+const ROLLBACKS = RETURNS.map(({ release, creator }) => ({
+  title: `${release.version} reads this version's format ${creator.format}`,
   isFirst: false,
   async prepare(directory: string): Promise<Recording> {
     const folder = join(directory, "recording");
     mkdirSync(folder);
     const { server, offline } = await programsOf(release);
-    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder, server]);
+    const { server: first } = await programsOf(creator);
+    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder, first]);
     return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
   },
 }));

@@ -3,7 +3,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Release } from "../../scripts/release/history.js";
-import { PEER_RELEASES, PREVIOUS_FORMAT } from "../../scripts/test/peer-releases.js";
+import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { ENTRY_FORMAT } from "../../src/state/index.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
@@ -55,7 +55,12 @@ async function startLoad(cluster: Cluster, run = "upgrade") {
 const holdfast = (node: Node, ...args: string[]) =>
   new Holdfast(args, { endpoints: node.url }).ended;
 
+const finalizeTo = (node: Node, format: number) =>
+  holdfast(node, "upgrade", "finalize", "--yes", `--to=${format}`);
+
 const formatOf = async (node: Node) => (await node.post("/v1/cluster/releases", {})).body.format;
+
+const PREVIOUS_FORMAT = PEER_RELEASES.filter(({ format }) => format === ENTRY_FORMAT - 1);
 
 test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", async release => {
   const { cluster, released } = await startCluster(release);
@@ -63,25 +68,19 @@ test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", asyn
   let first: Node | undefined;
   await rollTo(PROGRAMS.server, async node => {
     first ??= node;
-    // This node still runs the release, so the command must find an upgraded member.
-    const { code, err } = await holdfast(node, "upgrade", "finalize", "--yes");
-    expect(err).toContain(node === first ? "no member with release" : "which is too old");
-    expect(await holdfast(node, "upgrade", "finalize")).toMatchObject({
-      code: 4,
-      err: expect.not.stringContaining("--yes"),
-    });
-    expect([code, err]).toEqual([
-      4,
-      expect.stringContaining(`${node.name} runs ${release.version}`),
-    ]);
+    // This node still runs the release, and so sees nothing to finalize.
+    const { code, err } = await holdfast(node, "upgrade", "finalize");
+    if (node === first) expect([code, err]).toEqual([0, ""]);
+    else {
+      expect(code).toBe(4);
+      expect(err).toContain(`${node.name} runs ${release.version}, which is too old`);
+    }
   });
   const member = await cluster.follower();
+  expect(await finalizeTo(member, release.format)).toMatchObject({ code: 0, err: "" });
   expect(await formatOf(member)).toBe(release.format);
 
-  const [finalized] = await Promise.all([
-    holdfast(member, "upgrade", "finalize", "--yes"),
-    turns(20),
-  ]);
+  const [finalized] = await Promise.all([finalizeTo(member, ENTRY_FORMAT), turns(20)]);
   expect(finalized).toMatchObject({ code: 0 });
   expect(await formatOf(member)).toBe(ENTRY_FORMAT);
 
@@ -98,6 +97,30 @@ test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", asyn
     await takeSnapshots(cluster.nodes);
   }
   await stopAndCheck();
+});
+
+test("--to opens no other format, whichever release the node runs", async () => {
+  const cluster = await Cluster.plan(1);
+  onTestFinished(() => cluster.close());
+  const [node] = cluster.nodes as [Node];
+  async function startWith(format: number) {
+    const release = PEER_RELEASES.find(one => one.format === format);
+    node.start(release === undefined ? PROGRAMS.server : (await programsOf(release)).server);
+    await cluster.ready();
+  }
+  const outcomeOf = async (to: number) => [(await finalizeTo(node, to)).code, await formatOf(node)];
+
+  await startWith(8);
+  await node.post("/v1/kv/put", { key: "k", value: "v" });
+  expect((await finalizeTo(node, 9)).err).toContain("no member with release 0.9.0");
+  await node.kill();
+  await startWith(ENTRY_FORMAT);
+  expect(await outcomeOf(9)).toEqual([4, 8]);
+  await node.kill();
+  await startWith(9);
+  expect(await outcomeOf(8)).toEqual([0, 8]);
+  expect((await finalizeTo(node, 10)).err).toContain("log format 9, not 10");
+  expect(await outcomeOf(9)).toEqual([0, 9]);
 });
 
 /** Replaces the cluster with a copy that this version has saved and restored. */
@@ -126,7 +149,13 @@ function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
 test.each(PEER_RELEASES)("a complete upgrade from $version can be rolled back", async release => {
   const { cluster, released } = await startCluster(release);
   const upgrading = await startLoad(cluster);
-  await upgrading.rollTo(PROGRAMS.server);
+  let upgraded = 0;
+  await upgrading.rollTo(PROGRAMS.server, async node => {
+    if (upgraded++ !== 1 || release.format === ENTRY_FORMAT) return;
+    // This node still runs the release, so the command must notice the upgraded member.
+    const { err } = await holdfast(node, "upgrade", "finalize", "--yes");
+    expect(err).toContain(`${node.name} runs ${release.version}, which is too old`);
+  });
   await upgrading.stopAndCheck();
   await restore(cluster);
 

@@ -28,6 +28,8 @@ export class LogFormat {
   #firstTerm: number | null = null;
   #index = 0;
   #format = BASE_ENTRY_FORMAT;
+  /** The format that a stand-in for an earlier release reports. */
+  previous = BASE_ENTRY_FORMAT;
   /** Called when a leader has appended the first entry of the newest format. */
   onOpened: (leader: string) => void = () => {};
 
@@ -75,6 +77,9 @@ export class LogFormat {
     const format = this.#formatOf(payload);
     if (format < this.#format)
       this.#cluster.truth.fail(`the log returns from format ${this.#format} to ${format}`);
+    const isBetween = format > this.#format && format < ENTRY_FORMAT;
+    if (isBetween && (format !== this.previous || term !== this.#firstTerm))
+      this.#cluster.truth.fail(`the log changes to format ${format} unasked`);
     this.#format = format;
     if (!this.isNewest && [...this.#openings.keys()].some(opened => opened < term)) {
       sometimes("a new format was lost with its leader");

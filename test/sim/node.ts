@@ -17,7 +17,7 @@ import {
   recordsInMemory,
 } from "../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { BASE_ENTRY_FORMAT, CommandFailure, StateMachine } from "../../src/state/index.js";
+import { CommandFailure, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import { ADMIN_TOKEN, CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
@@ -311,7 +311,7 @@ export class SimNode {
   #replicaSettings(): Partial<ReplicaOptions> {
     return {
       limits: { ...this.limits.replicaLimits, ...this.preference.limits },
-      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
+      ...(this.isOld ? { newestFormat: this.#cluster.format.previous } : {}),
       electionTimeoutMs: this.timing.electionTimeoutMs,
       isPreferredLeader: this.preference.isPreferred,
       onInfo: message => this.onInfo(message),

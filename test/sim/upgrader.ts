@@ -1,11 +1,12 @@
 /**
  * An administrator who upgrades the nodes one by one, rolls some of them back, and tries to
- * finalize at any moment. A stand-in plays the previous release, and reports the previous format.
+ * finalize at any moment. A stand-in plays an earlier release, and reports an earlier format.
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { SimCluster } from "./cluster.js";
 import { sometimes } from "./coverage.js";
 import type { Upgrade } from "./defaults.js";
+import { earlierFormat } from "./earlier-format.js";
 import { finalizeAtLeader, finalizeThrough } from "./finalize.js";
 import type { SimNode } from "./node.js";
 import { callAt } from "./probes.js";
@@ -32,6 +33,8 @@ export class Upgrader {
     cluster.note(`upgrade: ${this.upgrade}`);
     if (this.upgrade === "none") return;
     const { format } = cluster;
+    format.previous = earlierFormat(cluster.seed);
+    cluster.note(`the previous release has format ${format.previous}`);
     cluster.equip(node => {
       node.isOld = !format.hasEntries || (!format.isNewest && random.below(2) === 0);
     });

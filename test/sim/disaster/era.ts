@@ -7,6 +7,7 @@ import type { Fingerprint } from "../../../src/replica/index.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
 import {
   BASE_ENTRY_FORMAT,
+  ENTRY_FORMAT,
   type MachineOutput,
   SILENT,
   StateMachine,
@@ -135,7 +136,7 @@ export class Era {
   /** `copied` is the format of the backup, or of the survivor's log. */
   #keep(copied: number): void {
     this.#format = Math.max(copied, BASE_ENTRY_FORMAT);
-    sometimes(`a recovery kept the ${copied > BASE_ENTRY_FORMAT ? "newest" : "previous"} format`);
+    sometimes(`a recovery kept the ${copied === ENTRY_FORMAT ? "newest" : "previous"} format`);
     this.#checkFormat();
   }
 

@@ -10,10 +10,10 @@ import {
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
-import { BASE_ENTRY_FORMAT } from "../../../src/state/index.js";
 import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "../client-endpoints.js";
+import { earlierFormat } from "../earlier-format.js";
 import { ETCD_PORT } from "../etcd-endpoint.js";
 import { checkingFingerprints, isAlarm } from "../fingerprints.js";
 import { networkOf } from "../framing.js";
@@ -150,7 +150,7 @@ export class Machine {
       random: this.#random("replica"),
       secrets: quickSecrets(this.#random("secrets")),
       version: "sim",
-      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
+      ...(this.isOld ? { newestFormat: earlierFormat(site.seed) } : {}),
       limits: site.settings.replicaLimits,
       onFatal: failure => site.stopped(this, failure),
       onWarning: message => {
