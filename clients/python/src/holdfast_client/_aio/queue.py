@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequenc
 from dataclasses import dataclass
 from datetime import datetime
 from functools import partial
-from typing import Any, Callable, Generic, Literal, Union
+from typing import Any, Callable, Generic, Literal, Union, overload
 
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
 from .._core.lease import Lease
@@ -24,6 +24,7 @@ from .context import Context, log
 from .expect import declare_normal
 from .item import Item
 from .kv import HeldBy, conditions
+from .queue_settings import merged_settings, setting_ms
 from .queue_tenants import ANY_TENANT, limit_fields, tenant_name, tenant_to_change, tenant_to_list
 from .session import Session
 from .worker import Worker
@@ -336,9 +337,65 @@ class Queue(HidesInternals, Generic[V]):
                 return
             after = ok["items"][-1]["id"]
 
-    async def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
-        params = {"name": self.name, **settings}
+    @overload
+    async def configure(
+        self,
+        timeout: Duration | None = None,
+        *,
+        max_attempts: int | None = None,
+        retry: Duration | None = None,
+        retry_max: Duration | None = None,
+        max_claimed: int | None = None,
+        max_run: Duration | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        block_on_dead: bool | None = None,
+        paused: bool | None = None,
+        reason: str | None = None,
+        **settings: Any,
+    ) -> dict[str, Any]: ...
+    # Type checkers would otherwise reject a dictionary of numbers with the protocol's names.
+    @overload
+    async def configure(
+        self, timeout: Duration | None = None, **settings: float | None
+    ) -> dict[str, Any]: ...
+    async def configure(  # type: ignore[misc]
+        self,
+        timeout: Duration | None = None,
+        *,
+        max_attempts: int | None = None,
+        retry: Duration | None = None,
+        retry_max: Duration | None = None,
+        max_claimed: int | None = None,
+        max_run: Duration | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        block_on_dead: bool | None = None,
+        paused: bool | None = None,
+        reason: str | None = None,
+        **settings: Any,
+    ) -> dict[str, Any]:
+        """Changes the given settings, and returns all settings. None leaves a setting unchanged.
+
+        An item is dead after `max_attempts` failures. The delay between attempts starts at `retry`
+        and doubles up to `retry_max`. A claim expires after `max_run`. For `max_claimed`, `max_run`
+        and `rate_limit`, 0 means no limit. A pause records its `reason`.
+
+        The result uses the protocol's names, which also work as arguments (``retryMs=500``).
+        """
+        typed = {
+            "maxAttempts": max_attempts,
+            "retryMs": setting_ms("retry", retry),
+            "retryMaxMs": setting_ms("retry_max", retry_max),
+            "maxRunMs": setting_ms("max_run", max_run),
+            "blockOnDead": block_on_dead,
+            "paused": paused,
+            **limit_fields(max_claimed, max_items, rate_limit, rate_window),
+        }
+        said = audit_fields(self._context, reason)
+        params = {"name": self.name, **said, **merged_settings(typed, settings)}
         ok = await self._context.request("queue.configure", params, timeout)
         return dict(ok["settings"])
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import math
 from typing import Any
 
-from .._durations import Duration, ms_of
+from .._durations import Duration
 from ..errors import invalid
+from .queue_settings import setting_ms
 
 #: The default of `tenant`. It is not None, because a missing name must not select the whole queue.
 ANY_TENANT: Any = ...
@@ -38,12 +38,9 @@ def limit_fields(
     rate_limit: int | None,
     rate_window: Duration | None,
 ) -> dict[str, int | None]:
-    window = None if rate_window is None else ms_of("rate_window", rate_window, 1)
-    if window is not None and math.isinf(window):
-        raise invalid("rate_window", "a finite duration")
     return {
         "maxClaimed": max_claimed,
         "maxItems": max_items,
         "rateLimit": rate_limit,
-        "rateWindowMs": None if window is None else round(window),
+        "rateWindowMs": setting_ms("rate_window", rate_window, 1),
     }

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
-from typing import Any, Callable, Literal, Protocol, TypeVar, Union
+from typing import Any, Callable, Literal, Protocol, TypeVar, Union, overload
 
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
@@ -240,9 +240,71 @@ class Queue(Bridge[AioQueue[V]]):
         """Yields the items, oldest first, without claiming them."""
         return self.each(lambda queue: queue.items(state, group=group, tenant=tenant))
 
-    def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]:
-        """Changes settings, named as in docs/reference/protocol.md (``maxAttempts=5``)."""
-        return self._run(lambda queue: queue.configure(timeout, **settings))
+    @overload
+    def configure(
+        self,
+        timeout: Duration | None = None,
+        *,
+        max_attempts: int | None = None,
+        retry: Duration | None = None,
+        retry_max: Duration | None = None,
+        max_claimed: int | None = None,
+        max_run: Duration | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        block_on_dead: bool | None = None,
+        paused: bool | None = None,
+        reason: str | None = None,
+        **settings: Any,
+    ) -> dict[str, Any]: ...
+    # Type checkers would otherwise reject a dictionary of numbers with the protocol's names.
+    @overload
+    def configure(
+        self, timeout: Duration | None = None, **settings: float | None
+    ) -> dict[str, Any]: ...
+    def configure(  # type: ignore[misc]
+        self,
+        timeout: Duration | None = None,
+        *,
+        max_attempts: int | None = None,
+        retry: Duration | None = None,
+        retry_max: Duration | None = None,
+        max_claimed: int | None = None,
+        max_run: Duration | None = None,
+        max_items: int | None = None,
+        rate_limit: int | None = None,
+        rate_window: Duration | None = None,
+        block_on_dead: bool | None = None,
+        paused: bool | None = None,
+        reason: str | None = None,
+        **settings: Any,
+    ) -> dict[str, Any]:
+        """Changes the given settings, and returns all settings. None leaves a setting unchanged.
+
+        An item is dead after `max_attempts` failures. The delay between attempts starts at `retry`
+        and doubles up to `retry_max`. A claim expires after `max_run`. For `max_claimed`, `max_run`
+        and `rate_limit`, 0 means no limit. A pause records its `reason`.
+
+        The result uses the protocol's names, which also work as arguments (``retryMs=500``).
+        """
+        return self._run(
+            lambda queue: queue.configure(
+                timeout,
+                max_attempts=max_attempts,
+                retry=retry,
+                retry_max=retry_max,
+                max_claimed=max_claimed,
+                max_run=max_run,
+                max_items=max_items,
+                rate_limit=rate_limit,
+                rate_window=rate_window,
+                block_on_dead=block_on_dead,
+                paused=paused,
+                reason=reason,
+                **settings,
+            )
+        )
 
     def configure_tenants(
         self,
