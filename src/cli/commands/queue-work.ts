@@ -7,6 +7,7 @@ import { unwatched } from "../held/child.js";
 import { needsReport, ReportedFailure } from "../held/command-failure.js";
 import { type KillMode, killModeOption } from "../held/kill-mode.js";
 import { type Announce, announcer } from "../held/messages.js";
+import { returnItem } from "../held/return-item.js";
 import { runForItem } from "../held/run-item.js";
 import { WINDOWS_HELP } from "../held/windows/system.js";
 import { runWorker, type Worker } from "../held/worker-frame.js";
@@ -27,11 +28,14 @@ interface WorkOptions extends CommonOptions {
   readonly drain?: number;
   readonly killMode?: KillMode;
   readonly maxPause?: number;
+  readonly retryAfter?: number;
   readonly untilEmpty?: boolean;
 }
 
 /** EX_DATAERR from sysexits.h. CMD exits with this code to indicate that a retry would fail too. */
 const BAD_DATA = 65;
+/** EX_TEMPFAIL from sysexits.h. It is an ordinary failure unless --retry-after is given. */
+const TRY_LATER = 75;
 
 const UNCERTAIN = "CMD was stopped because its claim was about to expire";
 
@@ -42,6 +46,10 @@ HOLDFAST_FENCING_TOKEN. If CMD exits with 0, the item is done. If it exits with
 ${BAD_DATA}, the item is marked as dead. With any other code, the item is retried later.
 HOLDFAST_ITEM_LABELS contains the item's labels as JSON. TRACEPARENT and
 TRACESTATE are set from the labels traceparent and tracestate, or else unset.
+
+With --retry-after, exit code ${TRY_LATER} returns the item without using an attempt. To
+choose the delay, CMD prints a line such as "Retry-After: 120" on standard error,
+with seconds or an HTTP date. The delay is at least 1s and at most 24h.
 
 After SIGTERM or Ctrl-C, no more items are claimed and CMD has the --drain time
 to finish. CMD and its children are killed before another worker can claim the
@@ -94,6 +102,8 @@ async function workOn(
       const { code, wasStopped, wasUnwatched, lastError } = ended;
       if (wasUnwatched) throw unwatched();
       if (code === 0 && !wasStopped) return;
+      if (code === TRY_LATER && !wasStopped && options.retryAfter !== undefined)
+        return await returnItem(item, ended.retryAfter, options.retryAfter, announce);
       const error = wasStopped ? UNCERTAIN : `CMD exited with ${code}`;
       const { id, attempt } = item;
       announce("item-failed", `${error} for item ${id} (attempt ${attempt})`, {
@@ -137,6 +147,11 @@ export function work(command: readonly string[]): Command {
       wholeNumber,
     )
     .option("--until-empty", "exit when no item can be claimed, even if retries are pending")
+    .option(
+      "--retry-after <duration>",
+      `return the item if CMD exits with ${TRY_LATER}, with this delay unless CMD prints Retry-After`,
+      durationWithin("1s", "24h"),
+    )
     .addOption(
       new Option(
         "--ttl <duration>",

@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import type { Item } from "holdfast-client";
 import { Capture, plainText, withoutSecrets } from "../job/capture.js";
 import { usefulPart } from "../job/note.js";
+import { retryAfterIn } from "../retry-after.js";
 import { inEnvironment } from "./child.js";
 import { type ClaimedRun, runClaimed } from "./run-claimed.js";
 import type { RunEnd } from "./runner.js";
@@ -12,6 +13,8 @@ const MAX_LINE_BYTES = 300;
 interface ItemEnd extends RunEnd {
   /** The masked last line or exception message of standard error if CMD has failed, or "". */
   readonly lastError: string;
+  /** The value of the last `Retry-After` line on standard error if CMD has failed, or "". */
+  readonly retryAfter: string;
 }
 
 function traceVariables({ traceparent, tracestate }: Readonly<Record<string, string>>) {
@@ -55,5 +58,9 @@ export async function runForItem(
   if (end === null) return null;
   await capture.drain();
   const errors = end.code === 0 ? "" : withoutSecrets(plainText(capture.errors.text), env);
-  return { ...end, lastError: usefulPart(errors, MAX_LINE_BYTES, 1) };
+  return {
+    ...end,
+    lastError: usefulPart(errors, MAX_LINE_BYTES, 1),
+    retryAfter: retryAfterIn(errors),
+  };
 }

@@ -2,8 +2,10 @@
  * Posts messages to a URL. Any part of the URL may be a secret, and a receiver can echo the URL, so
  * a failure names only a status or an error code.
  */
+
 import { request as httpRequest, type IncomingMessage } from "node:http";
 import { request as httpsRequest } from "node:https";
+import { retryAfterMs } from "../retry-after.js";
 import type { Failure, Receiver } from "./channel.js";
 import { type Format, formatOf } from "./formats.js";
 
@@ -17,13 +19,6 @@ function rejectionOf(status: number): Failure["rejection"] {
   return OUTAGES.has(status) ? undefined : "possible";
 }
 
-/** Parses `Retry-After`, which is a number of seconds or a date. */
-function retryAfterMs({ headers }: IncomingMessage): number | undefined {
-  const text = headers["retry-after"]?.trim() ?? "";
-  const ms = /^\d+(?:\.\d+)?$/.test(text) ? Number(text) * 1_000 : Date.parse(text) - Date.now();
-  return Number.isNaN(ms) ? undefined : ms;
-}
-
 function failureOf(response: IncomingMessage): Failure | null {
   const { statusCode = 0 } = response;
   if (statusCode >= 200 && statusCode < 300) return null;
@@ -33,7 +28,7 @@ function failureOf(response: IncomingMessage): Failure | null {
     reason: `the receiver responded with status ${statusCode}${hint}`,
     isUncertain: statusCode === 504,
     rejection: rejectionOf(statusCode),
-    retryAfterMs: retryAfterMs(response),
+    retryAfterMs: retryAfterMs(response.headers["retry-after"] ?? "", Date.now()),
   };
 }
 
