@@ -60,7 +60,7 @@ export function stateCounters(state: ReadonlyState): StateCounters {
     maxRunHistoryBytes: budgetBytes(state),
     jobReservedBytes: share.usedBytes,
     maxJobReservedBytes: share.maxBytes,
-    sequences: state.workQueues.sequences.size,
+    sequences: state.sequences.records.size,
     sequenceKeyBytes: state.sequenceKeys.bytes,
     maxSequenceKeyBytes: shareBytes(state, "sequenceKeys"),
     configuredLocks: state.lockSettings.size,

@@ -290,7 +290,7 @@ export const SINCE = {
    * retries.
    */
   recordedRestores: 8,
-  /** A restore can hold sequences (`work-queue/restored-sequences.ts`). */
+  /** A restore can hold sequences (`sequence/restored.ts`). */
   heldSequences: 8,
   /** `system.recover` changes the quiet time and ends the hold on sequences. */
   recover: 8,

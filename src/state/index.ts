@@ -60,6 +60,14 @@ export * from "./output.js";
 export * from "./partition/read.js";
 export type { ReadonlyState } from "./replicated-state.js";
 export { jobsShare } from "./run-history/budget.js";
+export type * from "./sequence/declarations.js";
+export * from "./sequence/read.js";
+export {
+  countHeldSequences,
+  countJumpingSequences,
+  isHeldSequence,
+} from "./sequence/restored.js";
+export type { IssuedNumbers } from "./sequence/sequences.js";
 export { CommandFailure, entryOfSkipped, MAX_SKIPPED, withoutSkipSuffix } from "./skipping.js";
 export * from "./slot/read.js";
 export { StateDigest } from "./snapshot/digest.js";
@@ -75,15 +83,10 @@ export * from "./watch/cursor.js";
 export { ENTRY_WORK } from "./work.js";
 export type { DeadItems } from "./work-queue/deaths.js";
 export type * from "./work-queue/declarations.js";
-export { type ItemNumbers, type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
+export { type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
 export * from "./work-queue/read.js";
 export * from "./work-queue/read-affected.js";
 export * from "./work-queue/read-groups.js";
-export {
-  countHeldSequences,
-  countJumpingSequences,
-  isHeldSequence,
-} from "./work-queue/restored-sequences.js";
 export type { QueueSettings } from "./work-queue/settings.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./work-queue/step-codec.js";
 export { type TenantLimits, tenantSettingsOf } from "./work-queue/tenants/limits.js";

@@ -34,6 +34,7 @@ import { Responses } from "./responses.js";
 import { forgetEnded, forgetExcess, forgetSequenceKeys, hasExcess } from "./retention.js";
 import { updateRanking } from "./run-history/ranking.js";
 import { trimAfterCommand } from "./run-history/trim.js";
+import { listIfHeld } from "./sequence/restored.js";
 import { settle, settleInSteps } from "./settle.js";
 import { Skipping, skip } from "./skipping.js";
 import { StateDigest } from "./snapshot/digest.js";
@@ -41,7 +42,6 @@ import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
 import { type InSteps, inSteps, type Steps } from "./steps.js";
 import { performJump } from "./system/jump.js";
-import { listIfHeld } from "./work-queue/restored-sequences.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
 

@@ -35,6 +35,8 @@ import type { LockSettings } from "./lock/settings.js";
 import { WaitGraph } from "./lock/wait-graph.js";
 import { PartitionSets } from "./partition/sets.js";
 import { RunLedger } from "./run-history/ledger.js";
+import { SequenceKeys } from "./sequence/keys.js";
+import { Sequences } from "./sequence/sequences.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
 import { Slots } from "./slot/slots.js";
 import { SnapshotQueue } from "./snapshot-queue.js";
@@ -43,7 +45,6 @@ import { QuietTime } from "./system/quiet-time.js";
 import type { Restore } from "./system/recovery.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
-import { SequenceKeys } from "./work-queue/sequence-keys.js";
 import { WorkQueues } from "./work-queue/work-queues.js";
 
 export class ReplicatedState {
@@ -79,6 +80,7 @@ export class ReplicatedState {
   /** The last restore since format 8, if there was one. */
   restore: Restore | null = null;
   readonly workQueues = new WorkQueues(() => this.clusterTimeMs);
+  readonly sequences = new Sequences();
   readonly sequenceKeys = new SequenceKeys();
   readonly access = new Access();
   /** The data of the diagnosis. These tables have their own limits and are not part of `bytes`. */
@@ -232,6 +234,7 @@ type Table =
   | "reports"
   | "runLedger"
   | "sequenceKeys"
+  | "sequences"
   | "slots"
   | "timedGrants"
   | "workQueues";

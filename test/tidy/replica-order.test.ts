@@ -28,6 +28,7 @@ const ORDER = [
   "features/locks",
   "features/elections",
   "features/queues",
+  "features/sequences",
   "features/kv",
   "features/partitions",
   "features/monitoring",

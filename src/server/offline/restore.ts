@@ -156,7 +156,7 @@ export async function restore(
     isFromEtcd,
     keepsLeases,
     sequences: machine.state.restore?.holdsSequences ? "held" : keepsSequences ? "kept" : "jump",
-    sequenceCount: machine.state.workQueues.sequences.size,
+    sequenceCount: machine.state.sequences.records.size,
   };
 }
 

@@ -24,6 +24,7 @@ export function totalBytes(state: ReadonlyState): number {
     dedup.bytes +
     ofJobs +
     workQueues.bytes +
+    state.sequences.bytes +
     state.sequenceKeys.bytes +
     access.bytes +
     partitions.bytes;

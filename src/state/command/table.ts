@@ -14,6 +14,12 @@ import { APPLY_LEASE, LEASE, LEASE_RESULTS } from "../lease/declarations.js";
 import { APPLY_LOCK, LOCK, LOCK_RESULTS } from "../lock/declarations.js";
 import { APPLY_PARTITION, PARTITION, PARTITION_RESULTS } from "../partition/declarations.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
+import {
+  APPLY_SEQUENCE,
+  SEQUENCE,
+  SEQUENCE_RESULTS,
+  SEQUENCE_STEP_RESULTS,
+} from "../sequence/declarations.js";
 import { APPLY_SLOT, SLOT, SLOT_RESULTS } from "../slot/declarations.js";
 import type { InSteps } from "../steps.js";
 import { APPLY_SYSTEM, SYSTEM, SYSTEM_RESULTS } from "../system/declarations.js";
@@ -37,6 +43,7 @@ export const COMMANDS = {
   ...SLOT,
   ...SYSTEM,
   ...QUEUE,
+  ...SEQUENCE,
   ...TENANT,
   ...ACCESS,
   ...DIAGNOSIS,
@@ -56,12 +63,13 @@ const APPLY: Applied<typeof COMMANDS> = {
   ...APPLY_PARTITION,
   ...APPLY_SYSTEM,
   ...APPLY_QUEUE,
+  ...APPLY_SEQUENCE,
   ...APPLY_TENANT,
   ...APPLY_ACCESS,
   ...APPLY_DIAGNOSIS,
 };
 
-export const STEP_RESULTS = { ...KV_STEP_RESULTS, ...QUEUE_STEP_RESULTS };
+export const STEP_RESULTS = { ...KV_STEP_RESULTS, ...QUEUE_STEP_RESULTS, ...SEQUENCE_STEP_RESULTS };
 export const RESULTS = {
   ...KV_RESULTS,
   ...LEASE_RESULTS,
@@ -71,6 +79,7 @@ export const RESULTS = {
   ...JOB_OUTPUT_RESULTS,
   ...SYSTEM_RESULTS,
   ...QUEUE_RESULTS,
+  ...SEQUENCE_RESULTS,
   ...TENANT_RESULTS,
   ...ACCESS_RESULTS,
   ...DIAGNOSIS_RESULTS,

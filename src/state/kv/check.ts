@@ -161,3 +161,12 @@ export function checkConditions(
   const current = record === undefined ? {} : { current: viewOf(record) };
   return refuse("CONDITION_FAILED", { ...current, revision });
 }
+
+/** Checks the name of a work queue or a sequence. */
+export function checkPlainName({ limits }: ReplicatedState, name: string): Refusal | null {
+  return name === "" || name.length > limits.maxOwnerBytes ? invalid("name") : null;
+}
+
+/** Like `invalid`, with a text that explains the problem. */
+export const invalidBecause = (parameter: string, problem: string): Refusal =>
+  refuse("INVALID_PARAMETER", { parameter, problem });

@@ -248,7 +248,7 @@ class Run {
   ): TxnStepResult | Refusal {
     const refused = checkName(this.#state, prefix);
     if (refused !== null) return refused;
-    const drawn = this.#planQueues().next({ name: sequence, count: 1 });
+    const drawn = this.#planQueues().sequences.draw({ name: sequence, count: 1 });
     if (drawn.kind === "refused") return drawn;
     const key = `${prefix}/${String(drawn.first).padStart(NUMBER_DIGITS, "0")}`;
     // The error omits the existing record, because a user with permission to append does not

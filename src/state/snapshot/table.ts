@@ -10,10 +10,11 @@ import { CLEARINGS, KEYS } from "../kv/snapshot.js";
 import { ENDED_LEASES, LEASES } from "../lease/snapshot.js";
 import { ENDED_REQUESTS, LOCK_SETTINGS } from "../lock/snapshot.js";
 import { PARTITION_SETS } from "../partition/snapshot.js";
+import { SEQUENCES } from "../sequence/snapshot.js";
 import { SLOTS } from "../slot/snapshot.js";
 import { LAST_RESTORE, PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { HISTORY } from "../watch/snapshot.js";
-import { SEQUENCE_KEYS, WORK_QUEUES } from "../work-queue/snapshot.js";
+import { WORK_QUEUES } from "../work-queue/snapshot.js";
 import type { Section } from "./section.js";
 
 export const SECTIONS: readonly Section[] = [
@@ -29,7 +30,7 @@ export const SECTIONS: readonly Section[] = [
   PENDING_JUMP,
   LAST_RESTORE,
   WORK_QUEUES,
-  SEQUENCE_KEYS,
+  SEQUENCES,
   ACCESS_CONTROL,
   SKIPPED,
   CLEARINGS,

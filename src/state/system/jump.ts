@@ -9,7 +9,7 @@
  * docs/internals/adr/0015-a-restore-jumps-to-the-clock.md.
  */
 import type { ReplicatedState } from "../replicated-state.js";
-import type { Sequence } from "../work-queue/work-queues.js";
+import type { Sequence } from "../sequence/sequences.js";
 
 export interface PendingJump {
   readonly keepsSequences: boolean;
@@ -68,10 +68,10 @@ export function continueAt(state: ReplicatedState, revision: number): void {
 }
 
 export function moveSequences(
-  { workQueues }: ReplicatedState,
+  { sequences }: ReplicatedState,
   moved: (next: number) => number,
 ): void {
   const all: Sequence[] = [];
-  workQueues.sequences.scan("", null, (_name, sequence) => all.push(sequence) > 0);
-  for (const sequence of all) workQueues.setSequence({ ...sequence, next: moved(sequence.next) });
+  sequences.records.scan("", null, (_name, sequence) => all.push(sequence) > 0);
+  for (const sequence of all) sequences.set({ ...sequence, next: moved(sequence.next) });
 }

@@ -10,7 +10,7 @@
  *
  * A restore therefore makes revisions, tokens and sequences jump (`jump.ts`), and begins a quiet
  * time (`quiet-time.ts`). Since format 8 it also marks the leases (`lease/restored.ts`) and the
- * sequences (`work-queue/restored-sequences.ts`) of the copy.
+ * sequences (`sequence/restored.ts`) of the copy.
  */
 
 import type { CommandOf } from "../command/command.js";
@@ -21,7 +21,7 @@ import { invalid } from "../kv/check.js";
 import { sequenceNumberOf } from "../kv/sequence.js";
 import { markLeasesRestored } from "../lease/restored.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { markSequencesRestored } from "../work-queue/restored-sequences.js";
+import { markSequencesRestored } from "../sequence/restored.js";
 import { continueAt, LAST_JUMP_TARGET, moveSequences, REVISIONS_SKIPPED } from "./jump.js";
 import { longestHoldMs } from "./quiet-time.js";
 

@@ -11,14 +11,13 @@ import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";
 import { recordWait } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
-import { checkHoldingLease, invalid } from "../kv/check.js";
+import { checkHoldingLease, checkPlainName, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { announce, freeDedupeKey } from "./changes.js";
 import { CLAIM_LEASE } from "./due.js";
 import { itemBytes } from "./item.js";
-import { checkQueueName } from "./plan.js";
 import { capacityOf, claimsInWindow, withClaims } from "./rate.js";
 import type { WorkQueue } from "./work-queue.js";
 
@@ -40,7 +39,7 @@ export function applyQueueClaim(
   const { name, lease, limit, owner = "" } = command;
   if (limit === 0 || limit > MAX_CLAIMED) return invalid("limit");
   const refused =
-    checkQueueName(state, name) ??
+    checkPlainName(state, name) ??
     (typeof lease === "string"
       ? checkHoldingLease(state, lease)
       : (checkNewLease(state, lease.id, lease.ttlMs) ?? checkShown(state, owner, {})));

@@ -1,11 +1,6 @@
-/** Commands of work queues and sequences. */
+/** Commands of work queues. */
 
-import {
-  existingLease,
-  firstRefusal,
-  onName,
-  sequencePermission,
-} from "../access/permission-checks.js";
+import { existingLease, firstRefusal, onName } from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
 import {
@@ -20,7 +15,6 @@ import {
   oneOf,
   optionSince,
   struct,
-  trailingSince,
   volatile,
   volatileSince,
   yesOrNo,
@@ -31,7 +25,7 @@ import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { pushWork, WORK } from "../work.js";
 import { applyQueueClaim } from "./claim.js";
-import { applyQueueDropKeys, applySequenceDropKeys, dropKeysWork } from "./drop-keys.js";
+import { applyQueueDropKeys, dropKeysWork } from "./drop-keys.js";
 import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
 import {
@@ -42,12 +36,10 @@ import {
   applyQueuePurge,
   applyQueueRequeue,
   applyQueueStep,
-  applySequenceDrop,
-  applySequenceSet,
 } from "./queue-commands.js";
 import type { QueueSettings } from "./settings.js";
 import { queueSettings } from "./settings-codec.js";
-import { draw, pushedItems } from "./step-codec.js";
+import { pushedItems } from "./step-codec.js";
 
 function itemWork(
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
@@ -178,48 +170,12 @@ export const QUEUE = {
     permission: onName(NEED.write),
     work: itemWork,
   }),
-  /**
-   * Allocates the next `count` numbers. With `item`, the numbers are bound to that item, so every
-   * attempt to process the item receives the same numbers. With `key`, they are bound to that key.
-   */
-  "sequence.next": command(48, SINCE.sequences, draw, {
-    dedupReserve: false,
-    imposesDeadline: false,
-    permission: sequencePermission,
-  }),
-  /** Makes `next` the next number of a sequence. Only `afterRestore` can move it back. */
-  "sequence.set": command(
-    49,
-    SINCE.sequences,
-    struct({
-      name: byteString,
-      next: count,
-      afterRestore: trailingSince(SINCE.heldSequences, yesOrNo),
-    }),
-    {
-      dedupReserve: false,
-      imposesDeadline: false,
-      permission: onName(NEED.write),
-    },
-  ),
-  /** Deletes a sequence, provided that `next` is the next number it would issue. */
-  "sequence.drop": command(50, SINCE.sequences, struct({ name: byteString, next: count }), {
-    dedupReserve: false,
-    imposesDeadline: false,
-    permission: onName(NEED.write),
-  }),
   /** Deletes one batch of a queue's dedupe keys, and keeps its items. */
   "queue.dropKeys": command(51, SINCE.dropKeys, struct({ name: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
     permission: onName(NEED.write),
     work: dropKeysWork,
-  }),
-  /** Deletes all keys of a sequence, and keeps its next number. */
-  "sequence.dropKeys": command(52, SINCE.dropKeys, struct({ name: byteString }), {
-    dedupReserve: true,
-    imposesDeadline: false,
-    permission: onName(NEED.write),
   }),
 };
 
@@ -244,7 +200,6 @@ export const QUEUE_STEP_RESULTS = {
    */
   pushed: { ids: shape.list(shape.count), duplicates: shape.list(shape.count) },
   itemAcked: {},
-  sequence: { first: shape.count, last: shape.count },
 } satisfies ResultTable;
 
 export const QUEUE_RESULTS = {
@@ -272,14 +227,12 @@ export const QUEUE_RESULTS = {
   queueConfigured: { settings: settingsView },
   /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
-  sequenceChanged: {},
   /** If `more` is true, keys remain and the command should be sent again. */
   keysDropped: { count: shape.count, more: shape.flag },
 } satisfies ResultTable;
 
 export type PushedResult = Results<typeof QUEUE_STEP_RESULTS>["pushed"];
 export type ItemAckedResult = Results<typeof QUEUE_STEP_RESULTS>["itemAcked"];
-export type SequenceResult = Results<typeof QUEUE_STEP_RESULTS>["sequence"];
 export type ClaimedResult = Results<typeof QUEUE_RESULTS>["claimed"];
 
 export const APPLY_QUEUE: Applied<typeof QUEUE> = {
@@ -291,9 +244,5 @@ export const APPLY_QUEUE: Applied<typeof QUEUE> = {
   "queue.configure": applyQueueConfigure,
   "queue.requeue": applyQueueRequeue,
   "queue.purge": applyQueuePurge,
-  "sequence.next": (state, next) => applyQueueStep(state, { op: "draw", ...next }),
-  "sequence.set": applySequenceSet,
-  "sequence.drop": applySequenceDrop,
   "queue.dropKeys": applyQueueDropKeys,
-  "sequence.dropKeys": applySequenceDropKeys,
 };

@@ -1,14 +1,11 @@
-/**
- * Applies the commands that delete remembered keys, since format 8. The commands only remove data,
- * so they need no room in the state.
- */
+/** Applies `queue.dropKeys`. The command only removes data, so it needs no room in the state. */
 import type { CommandOf } from "../command/command.js";
 import type { CommandResult } from "../command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
 import { MAX_CHANGES } from "./due.js";
 import { itemKey } from "./item.js";
-import { countDedupeKeys, countSequenceKeys } from "./read.js";
+import { countDedupeKeys } from "./read.js";
 import type { TakenKey } from "./work-queues.js";
 
 export function dropKeysWork({ name }: { readonly name: string }, state: ReadonlyState): number {
@@ -35,14 +32,4 @@ export function applyQueueDropKeys(
   for (const taken of batch) workQueues.freeKey(taken);
   workQueues.closeIfUnused(queue);
   return { kind: "keysDropped", count: batch.length, more: queue.dedupeKeys > 0 };
-}
-
-/** No batches are needed, because deleting the keys of a sequence does not visit them. */
-export function applySequenceDropKeys(
-  state: ReplicatedState,
-  { name }: CommandOf<"sequence.dropKeys">,
-): CommandResult {
-  const count = countSequenceKeys(state, name);
-  state.sequenceKeys.delete(name);
-  return { kind: "keysDropped", count, more: false };
 }

@@ -1,13 +1,8 @@
 import type { Labels } from "../command/command.js";
+import { eightBytes } from "../kv/number-key.js";
+import type { IssuedNumbers } from "../sequence/sequences.js";
 
-/** Sequence numbers that are bound to an item, so that every attempt receives the same numbers. */
-export interface ItemNumbers {
-  readonly sequence: string;
-  readonly first: number;
-  readonly last: number;
-}
-
-export const NO_NUMBERS: readonly ItemNumbers[] = [];
+export const NO_NUMBERS: readonly IssuedNumbers[] = [];
 /** This limit is part of the log entry format. */
 export const MAX_SEQUENCES_PER_ITEM = 8;
 
@@ -55,7 +50,8 @@ export interface QueueItem {
   readonly sinceMs: number;
   /** The error that the last worker reported. */
   readonly error: string;
-  readonly numbers: readonly ItemNumbers[];
+  /** The sequence numbers that are bound to the item, so that every attempt receives them. */
+  readonly numbers: readonly IssuedNumbers[];
   /** The number of consecutive workers that died while holding the item. */
   readonly deaths: number;
   /** Whether the item is waiting for its predecessor to finish. See `apart.ts`. */
@@ -128,7 +124,8 @@ export function itemBytes(item: QueueItem): number {
   return bytes;
 }
 
-export const numbersBytes = ({ sequence }: ItemNumbers): number => NUMBERS_BYTES + sequence.length;
+export const numbersBytes = ({ sequence }: IssuedNumbers): number =>
+  NUMBERS_BYTES + sequence.length;
 
 export function stateOf(item: QueueItem): ItemState {
   if (item.dead) return "dead";
@@ -151,20 +148,4 @@ export const joinedMs = (item: QueueItem): number =>
 /** The storage key of an item. The items of one queue are adjacent and sorted by id. */
 export function itemKey(queue: number, id: number): string {
   return eightBytes(queue) + eightBytes(id);
-}
-
-/** Encodes a number so that string order equals numeric order. */
-export function eightBytes(number: number): string {
-  const high = Math.floor(number / 0x1_0000_0000);
-  const low = number >>> 0;
-  return String.fromCharCode(
-    high >>> 24,
-    (high >>> 16) & 0xff,
-    (high >>> 8) & 0xff,
-    high & 0xff,
-    low >>> 24,
-    (low >>> 16) & 0xff,
-    (low >>> 8) & 0xff,
-    low & 0xff,
-  );
 }

@@ -11,27 +11,20 @@ import { charged } from "../budget/size.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { SINCE } from "../formats.js";
-import { checkValue, invalid } from "../kv/check.js";
+import { checkPlainName, checkValue, invalid } from "../kv/check.js";
 import { checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import type { SequenceResult } from "../sequence/declarations.js";
+import { type ClaimedItems, SequencePlan } from "../sequence/plan.js";
+import type { IssuedNumbers } from "../sequence/sequences.js";
 import { announce, enter, remove, reportBacklog } from "./changes.js";
-import type { ItemAckedResult, PushedResult, SequenceResult } from "./declarations.js";
+import type { ItemAckedResult, PushedResult } from "./declarations.js";
 import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
-import {
-  type ItemNumbers,
-  inTenant,
-  itemBytes,
-  MAX_SEQUENCES_PER_ITEM,
-  NO_NUMBERS,
-  numbersBytes,
-  type QueueItem,
-} from "./item.js";
-import { checkKeyed, checkSameCount, KeyPlan } from "./key-plan.js";
-import { checkMayIssue } from "./restored-sequences.js";
+import { inTenant, itemBytes, NO_NUMBERS, numbersBytes, type QueueItem } from "./item.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
 import { queuesShare } from "./share.js";
-import type { ClaimRef, Draw, PushedItem, QueueStep } from "./step-codec.js";
+import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
 import { TenantPlan } from "./tenants/push-plan.js";
 import { SHARED } from "./tenants/tenant.js";
 import { tenantBytes, tenantToJoin } from "./tenants/tenant-table.js";
@@ -42,16 +35,11 @@ const MAX_PUSHED = 1_000;
 export const MAX_DELAY_MS = 31_622_400_000;
 const MAX_DEDUPE_MS = 604_800_000;
 const DEDUPE_MS = 600_000;
-const MAX_SEQUENCE_COUNT = 1_000_000;
 
 type Push = Extract<QueueStep, { readonly op: "push" }>;
 type Ack = Extract<QueueStep, { readonly op: "ack" }>;
 
-export function checkQueueName({ limits }: ReplicatedState, name: string): Refusal | null {
-  return name === "" || name.length > limits.maxOwnerBytes ? invalid("name") : null;
-}
-
-export class QueuePlan {
+export class QueuePlan implements ClaimedItems {
   readonly #state: ReplicatedState;
   readonly #doubtedMs: number;
   readonly #steps: (() => void)[] = [];
@@ -60,18 +48,15 @@ export class QueuePlan {
   readonly #leases: string[] = [];
   /** The change in the number of items of each affected queue. */
   readonly #sizes = new Map<string, number>();
-  /** The next number of each sequence that the plan uses. */
-  readonly #next = new Map<string, number>();
   /**
    * The sequence numbers that will be bound to each item, indexed by the token of the item's claim.
    */
-  readonly #numbers = new Map<number, readonly ItemNumbers[]>();
-  #keys: KeyPlan | null = null;
+  readonly #numbers = new Map<number, readonly IssuedNumbers[]>();
+  #sequences: SequencePlan | null = null;
   #tenants: TenantPlan | null = null;
   #pushed = 0;
-  /** The number of items and sequences that change. */
-  changes = 0;
-  /** The growth of queues and sequences, without surcharges. */
+  #changes = 0;
+  /** The growth of queues, without surcharges. */
   #growth = 0;
   #surcharge = 0;
   #purpose: Purpose = "cleanup";
@@ -81,14 +66,24 @@ export class QueuePlan {
     this.#doubtedMs = doubtedMs;
   }
 
+  get sequences(): SequencePlan {
+    this.#sequences ??= new SequencePlan(this.#state, this);
+    return this.#sequences;
+  }
+
+  /** The number of items and sequences that change. */
+  get changes(): number {
+    return this.#changes + (this.#sequences?.changes ?? 0);
+  }
+
   /** The number of bytes by which the state will grow. */
   get growth(): number {
-    return charged(this.#state, this.#growth + (this.#keys?.growth ?? 0), this.#surcharge);
+    return charged(this.#state, this.#growth + (this.#sequences?.growth ?? 0), this.#surcharge);
   }
 
   /** The purpose that has the least room among the steps that add to the state. */
   get purpose(): Purpose {
-    return (this.#keys?.growth ?? 0) > 0 ? "data" : this.#purpose;
+    return stricter(this.#purpose, this.#sequences?.purpose ?? "cleanup");
   }
 
   #add(purpose: Purpose, bytes: number, surcharge = 0): void {
@@ -105,32 +100,17 @@ export class QueuePlan {
       case "ack":
         return this.#ack(step);
       case "draw":
-        return checkKeyed(this.#state, step) ?? this.#draw(step);
+        return this.sequences.draw(step);
     }
-  }
-
-  #draw(draw: Draw): SequenceResult | Refusal {
-    const { name: sequence, count, key, keepMs } = draw;
-    if (key === undefined) return this.next(draw);
-    this.#keys ??= new KeyPlan(this.#state);
-    const known = this.#keys.get(sequence, key);
-    const result =
-      known === undefined
-        ? this.next(draw)
-        : (checkSameCount(known, count) ?? ownNumbers(known, count));
-    if (result.kind === "refused") return result;
-    this.#keys.keep(key, { sequence, first: result.first, last: result.last }, keepMs);
-    this.changes++;
-    return result;
   }
 
   #push({ name, items }: Push): PushedResult | Refusal {
     const state = this.#state;
-    const refused = checkQueueName(state, name) ?? checkPushed(state, items);
+    const refused = checkPlainName(state, name) ?? checkPushed(state, items);
     if (refused !== null) return refused;
     this.#pushed += items.length;
     if (this.#pushed > MAX_PUSHED) return invalid("items");
-    this.changes += items.length;
+    this.#changes += items.length;
     this.#countPushed(name, items);
     const ids: number[] = [];
     const duplicates: number[] = [];
@@ -175,7 +155,7 @@ export class QueuePlan {
     const item = this.#claimed({ queue: name, token });
     if (item === undefined) return refuse("NOT_CLAIMED", { name, token });
     this.#acked.add(token);
-    this.changes++;
+    this.#changes++;
     this.#sizes.set(name, (this.#sizes.get(name) ?? 0) - 1);
     const tenant = workQueues.tenants.get(item.tenant ?? 0);
     if (tenant !== undefined) this.#countInTenant(workQueues.ofItem(item), tenant.record.name, -1);
@@ -194,41 +174,15 @@ export class QueuePlan {
     return this.#acked.has(token) ? undefined : this.#state.workQueues.claimedIn(queue, token);
   }
 
-  /**
-   * Allocates the next numbers of a sequence. If numbers of that sequence are already bound to the
-   * item, returns those numbers instead.
-   */
-  next({ name, count, item: claim }: Draw): SequenceResult | Refusal {
-    const { workQueues } = this.#state;
-    const refused = checkQueueName(this.#state, name);
-    if (refused !== null) return refused;
-    if (count === 0 || count > MAX_SEQUENCE_COUNT) return invalid("count");
-    if (claim !== undefined) {
-      const item = this.#claimed(claim);
-      const { queue, token } = claim;
-      if (item === undefined) return refuse("NOT_CLAIMED", { name: queue, token });
-      const numbers = this.#numbers.get(token) ?? item.numbers;
-      const own = numbers.find(({ sequence }) => sequence === name);
-      if (own !== undefined) return ownNumbers(own, count);
-      if (numbers.length === MAX_SEQUENCES_PER_ITEM) return invalid("item");
-    }
-    const held = checkMayIssue(this.#state, name);
-    if (held !== null) return held;
-    const first = this.#next.get(name) ?? workQueues.sequences.get(name)?.next ?? 1;
-    const next = first + count;
-    if (!Number.isSafeInteger(next)) return invalid("count");
-    if (!this.#next.has(name)) this.#add("overhead", workQueues.sequenceGrowth(name));
-    this.#next.set(name, next);
-    this.changes++;
-    this.#steps.push(() => workQueues.setSequence({ name, next }));
-    if (claim !== undefined) this.#give(claim.token, { sequence: name, first, last: next - 1 });
-    return { kind: "sequence", first, last: next - 1 };
+  numbersOf(claim: ClaimRef): readonly IssuedNumbers[] | undefined {
+    const item = this.#claimed(claim);
+    return item && (this.#numbers.get(claim.token) ?? item.numbers);
   }
 
-  #give(token: number, drawn: ItemNumbers): void {
+  bind(claim: ClaimRef, drawn: IssuedNumbers): void {
     const { workQueues } = this.#state;
-    const before = this.#numbers.get(token) ?? workQueues.claimed(token)?.numbers ?? NO_NUMBERS;
-    const numbers = [...before, drawn];
+    const { token } = claim;
+    const numbers = [...(this.numbersOf(claim) ?? NO_NUMBERS), drawn];
     this.#numbers.set(token, numbers);
     this.#add("setup", numbersBytes(drawn));
     this.#steps.push(() => {
@@ -257,17 +211,20 @@ export class QueuePlan {
     }
     const ofTenant = this.#tenants?.check() ?? null;
     if (ofTenant !== null) return ofTenant;
-    if (name !== "" && charged(state, this.#growth, this.#surcharge) > 0) {
-      const growth = { bytes: this.#growth, surcharge: this.#surcharge };
+
+    // In all released formats, the sequences that a pushing command creates count here too.
+    const bytes = this.#growth + (this.#sequences?.createdBytes ?? 0);
+    if (name !== "" && charged(state, bytes, this.#surcharge) > 0) {
+      const growth = { bytes, surcharge: this.#surcharge };
       const { used, limit: limitBytes } = queuesShare(state, growth, ownBytes);
       if (used > limitBytes) return budgetFull(state, "queues", { name, limitBytes }, "QUEUE_FULL");
     }
-    return this.#keys?.check() ?? null;
+    return this.#sequences?.check() ?? null;
   }
 
   commit(): void {
     for (const step of this.#steps) step();
-    this.#keys?.commit();
+    this.#sequences?.commit();
   }
 
   /**
@@ -285,10 +242,6 @@ export class QueuePlan {
       state.workQueues.closeIfUnused(queue);
     }
   }
-}
-
-function ownNumbers({ first, last }: ItemNumbers, count: number): SequenceResult | Refusal {
-  return last - first + 1 === count ? { kind: "sequence", first, last } : invalid("count");
 }
 
 function checkPushed(state: ReplicatedState, items: readonly PushedItem[]): Refusal | null {

@@ -1,7 +1,4 @@
-/**
- * Applies the commands of work queues and sequences. Each command validates its input before it
- * modifies the state.
- */
+/** Applies the commands of work queues. Each validates its input before it modifies the state. */
 
 import { checkRoom } from "../budget/room.js";
 import { charged } from "../budget/size.js";
@@ -9,7 +6,7 @@ import { SURCHARGE } from "../budget/surcharges.js";
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../command/result.js";
 import { SINCE } from "../formats.js";
-import { invalid } from "../kv/check.js";
+import { checkPlainName, invalid } from "../kv/check.js";
 import { txnSteps } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
@@ -17,9 +14,8 @@ import { FREE_CHANGES, WORK } from "../work.js";
 import { announce, endDelay, enter, fail, remove, reportBacklog, tellEnded } from "./changes.js";
 import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
-import { checkQueueName, MAX_DELAY_MS, QueuePlan } from "./plan.js";
+import { MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
-import { afterSet, lowestInSequence } from "./restored-sequences.js";
 import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
@@ -120,7 +116,7 @@ export function applyQueueConfigure(
   const { workQueues, limits } = state;
   const before = workQueues.get(name)?.settings ?? {};
   const refused =
-    checkQueueName(state, name) ?? checkSettings(settings) ?? checkRate(before, settings);
+    checkPlainName(state, name) ?? checkSettings(settings) ?? checkRate(before, settings);
   if (refused !== null) return refused;
   if (by.length > limits.maxOwnerBytes) return invalid("by");
   if (why.length > limits.maxProgressBytes) return invalid("why");
@@ -294,37 +290,4 @@ export function applyQueuePurge(
     workQueues.closeIfUnused(queue);
   }
   return { kind: "itemsChanged", count: items.length, more };
-}
-
-/** A sequence never moves back past a number that it has issued. */
-export function applySequenceSet(
-  state: ReplicatedState,
-  { name, next, afterRestore = false }: CommandOf<"sequence.set">,
-): CommandResult {
-  const { workQueues } = state;
-  const refused = checkQueueName(state, name);
-  if (refused !== null) return refused;
-  const present = workQueues.sequences.get(name)?.next ?? 1;
-  const lowestNumber = lowestInSequence(state, name);
-  if (next < (afterRestore ? lowestNumber : present)) {
-    const lowest = afterRestore && lowestNumber < present ? { lowestNumber } : {};
-    return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present, ...lowest });
-  }
-  const full = checkRoom(state, "overhead", workQueues.sequenceGrowth(name));
-  if (full !== null) return full;
-  workQueues.setSequence(afterSet(state, { name, next }, afterRestore));
-  return { kind: "sequenceChanged" };
-}
-
-export function applySequenceDrop(
-  { workQueues, sequenceKeys }: ReplicatedState,
-  { name, next }: CommandOf<"sequence.drop">,
-): CommandResult {
-  const sequence = workQueues.sequences.get(name);
-  const present = sequence?.next ?? 1;
-  if (next !== present) return refuse("SEQUENCE_MISMATCH", { name, nextNumber: present });
-  if (sequence !== undefined) workQueues.dropSequence(sequence);
-  // The sequence restarts at 1, so a remembered key would share its number with a new key.
-  sequenceKeys.delete(name);
-  return { kind: "sequenceChanged" };
 }

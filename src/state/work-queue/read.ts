@@ -1,4 +1,4 @@
-/** Reads of work queues, items and sequences. Lists are limited to what fits in a response. */
+/** Reads of work queues and their items. Lists are limited to what fits in a response. */
 
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
@@ -6,12 +6,10 @@ import type { DeadItems } from "./deaths.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, noItems, type QueueItem } from "./item.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
-import { storageKey } from "./sequence-keys.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { Tenancy } from "./tenants/limits.js";
 import { awaitsRetry } from "./waits.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
-import type { Sequence } from "./work-queues.js";
 
 export interface WorkQueueView {
   readonly name: string;
@@ -51,7 +49,6 @@ export interface QueueItemList {
 }
 
 const QUEUE_BYTES = 400;
-const SEQUENCE_BYTES = 60;
 /** If a queue starts with this many dead items, `oldestMs` switches to a binary search. */
 const MAX_SCANNED_DEAD = 20;
 
@@ -155,21 +152,6 @@ export function listWorkQueues(state: ReadonlyState, ...page: Page): WorkQueueLi
     QUEUE_BYTES,
   );
   return { queues: found.map(({ name }) => viewWorkQueue(state, name)), more };
-}
-
-export interface SequenceList {
-  readonly sequences: readonly Sequence[];
-  readonly more: boolean;
-}
-
-export function readSequences(state: ReadonlyState, ...page: Page): SequenceList {
-  const { found, more } = pageByName(
-    state.workQueues.sequences,
-    page,
-    state.limits.maxRangeBytes,
-    SEQUENCE_BYTES,
-  );
-  return { sequences: found, more };
 }
 
 /** Lists the items with ids above `after`, in order of id. */
@@ -301,15 +283,6 @@ export function throttledForMs({ workQueues, clusterTimeMs }: ReadonlyState, nam
 /** Returns how many items of a work queue a worker could claim now. */
 export const claimableItems = (state: ReadonlyState, name: string): number =>
   state.isQuiet ? 0 : (state.workQueues.get(name)?.claimable ?? 0);
-
-export const nextInSequence = (state: ReadonlyState, name: string): number =>
-  state.workQueues.sequences.get(name)?.next ?? 1;
-
-/** Keys are byte strings, so every key sorts before this text. */
-const AFTER_ALL_KEYS = "\u0100";
-
-export const countSequenceKeys = (state: ReadonlyState, name: string): number =>
-  state.sequenceKeys.records.count(storageKey(name, ""), storageKey(name, AFTER_ALL_KEYS));
 
 export const countDedupeKeys = (state: ReadonlyState, name: string): number =>
   state.workQueues.get(name)?.dedupeKeys ?? 0;

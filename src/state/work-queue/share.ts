@@ -21,10 +21,12 @@ export function queuesShare(
   growth: QueueGrowth = { bytes: 0, surcharge: 0 },
   ownBytes = Number.POSITIVE_INFINITY,
 ): { readonly used: number; readonly limit: number } {
-  const { bytes, surcharge, sequenceBytes } = state.workQueues;
+  const { bytes, surcharge } = state.workQueues;
   const limit = shareBytesFor(state, "queueContents", ownBytes);
-  if (state.entryFormat < SINCE.separateQueueShare) return { used: bytes + growth.bytes, limit };
-  const used = bytes - sequenceBytes + growth.bytes;
+  if (state.entryFormat < SINCE.separateQueueShare)
+    return { used: bytes + state.sequences.bytes + growth.bytes, limit };
+
+  const used = bytes + growth.bytes;
   const all = {
     used: used + surcharge + growth.surcharge,
     limit: shareBytesFor(state, "queues", ownBytes),

@@ -1,26 +1,20 @@
-/** Stores work queues, their items and sequences in a snapshot. */
+/** Stores work queues and their items in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
 import { count, list, oneOf, struct } from "../command/field.js";
 import { labels } from "../command/parts.js";
 import { SINCE } from "../formats.js";
+import type { IssuedNumbers } from "../sequence/sequences.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
-import {
-  type ItemNumbers,
-  inTenant,
-  MAX_SEQUENCES_PER_ITEM,
-  NO_NUMBERS,
-  type QueueItem,
-} from "./item.js";
+import { inTenant, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
-import type { KeyedNumbers } from "./sequence-keys.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import { readTenant, tenancyRecord, writeTenant } from "./tenants/snapshot.js";
 import { SHARED } from "./tenants/tenant.js";
 import { pauseRecord, type QueueRecord } from "./work-queue.js";
-import type { Sequence, TakenKey } from "./work-queues.js";
+import type { TakenKey } from "./work-queues.js";
 
 /** Follows the rate limit of a queue that has a limit. */
 const rateRecord = struct({
@@ -136,10 +130,10 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
   return inTenant(item, tenant, tenant > 0 && from.boolean("delaysTenant"));
 }
 
-function readNumbers(from: Reader): readonly ItemNumbers[] {
+function readNumbers(from: Reader): readonly IssuedNumbers[] {
   const size = from.items("numbers", MAX_SEQUENCES_PER_ITEM, 3);
   if (size === 0) return NO_NUMBERS;
-  const numbers: ItemNumbers[] = [];
+  const numbers: IssuedNumbers[] = [];
   for (let i = 0; i < size; i++) {
     const sequence = readText(from, "sequence");
     numbers.push({ sequence, first: from.count("first"), last: from.count("last") });
@@ -163,32 +157,13 @@ function readTakenKey(from: Reader): TakenKey {
   };
 }
 
-function writeSequence(into: Writer, sequence: Sequence, format: number): void {
-  const { name, next, lowest = 0, isUnset = false } = sequence;
-  into.string(name);
-  into.count(next);
-  if (format >= SINCE.heldSequences) into.count(lowest);
-  if (lowest > 0) into.count(isUnset ? 1 : 0);
-}
-
-function readSequence(from: Reader, format: number): Sequence {
-  const name = readText(from, "name");
-  const next = from.count("next");
-  const lowest = format < SINCE.heldSequences ? 0 : from.count("lowest");
-  return lowest === 0 ? { name, next } : { name, next, lowest, isUnset: from.count("isUnset") > 0 };
-}
-
 export const WORK_QUEUES: Section = {
-  parts: (
-    { entryFormat, workQueues: { counter, records, items, tenants, takenKeys, sequences } },
-    out,
-  ) => [
+  parts: ({ entryFormat, workQueues: { counter, records, items, tenants, takenKeys } }, out) => [
     out.one(counter > 0, ITEM.counter, into => into.count(counter)),
     out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
     out.all(tenants.records, ITEM.tenant, writeTenant),
     out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
     out.all(takenKeys, ITEM.takenKey, writeTakenKey),
-    out.all(sequences, ITEM.sequence, (into, one) => writeSequence(into, one, entryFormat)),
   ],
   load: (state, read) => {
     const { workQueues, leases } = state;
@@ -221,31 +196,7 @@ export const WORK_QUEUES: Section = {
         if (!workQueues.has(taken)) throw from.error("dedupe key", "belongs to no queue");
         workQueues.takeKey(taken);
       },
-      [ITEM.sequence]: from => workQueues.setSequence(readSequence(from, state.entryFormat)),
       finish: () => index.finish(),
     };
   },
-};
-
-function writeKeyed(into: Writer, record: KeyedNumbers): void {
-  into.string(record.sequence);
-  into.string(record.key);
-  into.count(record.first);
-  into.count(record.last);
-  into.count(record.untilMs);
-}
-
-function readKeyed(from: Reader): KeyedNumbers {
-  return {
-    sequence: readText(from, "sequence"),
-    key: readText(from, "key"),
-    first: from.count("first"),
-    last: from.count("last"),
-    untilMs: from.count("untilMs"),
-  };
-}
-
-export const SEQUENCE_KEYS: Section = {
-  parts: ({ sequenceKeys }, out) => [out.all(sequenceKeys.records, ITEM.sequenceKey, writeKeyed)],
-  load: ({ sequenceKeys }) => ({ [ITEM.sequenceKey]: from => sequenceKeys.set(readKeyed(from)) }),
 };

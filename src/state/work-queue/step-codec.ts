@@ -16,6 +16,7 @@ import {
 import { labels } from "../command/parts.js";
 import { SINCE } from "../formats.js";
 import { STEP_TAG } from "../kv/codes.js";
+import { draw } from "../sequence/draw-codec.js";
 
 /** An item without labels has only one encoding, in which the flag is clear. */
 const someLabels: typeof labels = {
@@ -49,17 +50,6 @@ export interface ClaimRef {
   readonly queue: string;
   readonly token: number;
 }
-
-/** Before format 7, the flags byte was a boolean for `item`, which has the same encoding. */
-export const draw = struct({
-  name: byteString,
-  count,
-  flags,
-  item: flagged<ClaimRef>(1, struct({ queue: byteString, token: count })),
-  key: flaggedSince(SINCE.sequenceKeys, 2, byteString),
-  keepMs: flaggedSince(SINCE.sequenceKeys, 4, count),
-});
-export type Draw = Of<typeof draw>;
 
 const STEPS = {
   push: struct({ name: byteString, items: pushedItems }),

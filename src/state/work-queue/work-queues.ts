@@ -31,19 +31,8 @@ export interface TakenKey {
   readonly untilMs: number;
 }
 
-/** A sequence and the next number that it issues. */
-export interface Sequence {
-  readonly name: string;
-  readonly next: number;
-  /** Present from a restore until a number is issued. The sequence can be set back this far. */
-  readonly lowest?: number;
-  /** Whether the sequence has been neither set nor used since a restore. */
-  readonly isUnset?: boolean;
-}
-
 const QUEUE_BYTES = 400;
 const KEY_BYTES = 160;
-const SEQUENCE_BYTES = 120;
 
 export class WorkQueues {
   /** The source of queue numbers, item ids, places, ranks and claim tokens. It only increases. */
@@ -51,7 +40,6 @@ export class WorkQueues {
   readonly records = new KeyMap<QueueRecord>();
   readonly items = new KeyMap<QueueItem>();
   readonly takenKeys = new KeyMap<TakenKey>();
-  readonly sequences = new KeyMap<Sequence>();
 
   readonly #byName = new Map<string, WorkQueue>();
   readonly #byNumber = new Map<number, WorkQueue>();
@@ -78,13 +66,10 @@ export class WorkQueues {
   readonly dueByWall = new DeadlineHeap<string>();
   /** The deadlines of rate limits (`rateDeadlineMs`), by queue number. */
   readonly ratesDue = new DeadlineHeap<number>();
-  /** The size of queues and sequences, without `surcharge`. */
+  /** The size of all queues, without `surcharge`. */
   bytes = 0;
   /** The surcharges of queues, items and dedupe keys. */
   surcharge = 0;
-  unsetSequences = 0;
-  /** The part of `bytes` that sequences use. */
-  sequenceBytes = 0;
   /** The size of all dedupe keys, including their surcharges. */
   dedupeBytes = 0;
   readonly tenants: TenantTable;
@@ -305,36 +290,6 @@ export class WorkQueues {
 
   keyGrowth(key: string): number {
     return key === "" ? 0 : KEY_BYTES + key.length;
-  }
-
-  sequenceGrowth(name: string): number {
-    return this.sequences.has(name) ? 0 : this.sequenceSize(name);
-  }
-
-  sequenceSize(name: string): number {
-    return SEQUENCE_BYTES + name.length;
-  }
-
-  setSequence(sequence: Sequence): void {
-    this.#countSequence(this.sequenceGrowth(sequence.name));
-    if (this.#isUnset(sequence.name)) this.unsetSequences--;
-    if (sequence.isUnset === true) this.unsetSequences++;
-    this.sequences.set(sequence.name, sequence);
-  }
-
-  dropSequence({ name }: Sequence): void {
-    if (this.#isUnset(name)) this.unsetSequences--;
-    this.sequences.delete(name);
-    this.#countSequence(-this.sequenceGrowth(name));
-  }
-
-  #isUnset(name: string): boolean {
-    return this.unsetSequences > 0 && this.sequences.get(name)?.isUnset === true;
-  }
-
-  #countSequence(bytes: number): void {
-    this.bytes += bytes;
-    this.sequenceBytes += bytes;
   }
 }
 

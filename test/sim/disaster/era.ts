@@ -105,8 +105,7 @@ export class Era {
     const committed = fork.from.#entries.get(index);
     if (committed !== undefined && Buffer.compare(committed, payload) !== 0)
       fork.hasDiverged = true;
-    const nextOf = (name: string): number =>
-      this.machine.state.workQueues.sequences.get(name)?.next ?? 1;
+    const nextOf = (name: string): number => this.machine.state.sequences.get(name)?.next ?? 1;
     const before = SEQUENCES.map(name => ({ name, first: nextOf(name) }));
     const { entryFormat } = this.machine;
     this.#apply(payload);

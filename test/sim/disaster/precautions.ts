@@ -60,11 +60,11 @@ export class Precautions {
 
   /** Called when the state is the copy. Returns the receiver of all later events. */
   begin(): MachineOutput {
-    const { leases, workQueues } = this.#machine.state;
+    const { leases, sequences, workQueues } = this.#machine.state;
     this.#copiedCounter = workQueues.counter;
     leases.scan("", null, id => this.oldLeases.add(id).size > 0);
     for (const name of SEQUENCES) {
-      const sequence = workQueues.sequences.get(name);
+      const sequence = sequences.get(name);
       if (sequence !== undefined) this.copied.set(name, sequence.next);
     }
     return {
@@ -105,14 +105,14 @@ export class Precautions {
   }
 
   #answered(result: CommandResult): void {
-    const { workQueues } = this.#machine.possiblyHalfApplied;
+    const { sequences } = this.#machine.possiblyHalfApplied;
     if (result.kind === "claimed" && result.count > 0) this.#claimed(result.token);
     if (result.kind === "refused" && "isHeld" in result.details)
       sometimes("a held sequence rejected a request");
     if (result.kind === "refused" && "quietForMs" in result.details)
       sometimes("a request was rejected during the quiet time");
     for (const name of SEQUENCES) {
-      const next = workQueues.sequences.get(name)?.next ?? 1;
+      const next = sequences.get(name)?.next ?? 1;
       const isNew = next !== (this.#next.get(name) ?? this.copied.get(name) ?? 1);
       this.#next.set(name, next);
       if (isNew && result.kind === "sequence" && result.first === next - 1)

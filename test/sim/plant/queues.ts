@@ -19,7 +19,7 @@ const STATE = "dist/state/work-queue";
 export const QUEUES: readonly Bug[] = [
   {
     name: "a repeated sequence key shortens its retention",
-    file: `${STATE}/key-plan.js`,
+    file: "dist/state/sequence/key-plan.js",
     find: "before?.untilMs ?? 0",
     replace: "0",
     withinSeeds: 10,
@@ -29,9 +29,9 @@ export const QUEUES: readonly Bug[] = [
   },
   {
     name: "dropping the keys restarts the sequence",
-    file: `${STATE}/drop-keys.js`,
+    file: "dist/state/sequence/commands.js",
     find: "state.sequenceKeys.delete(name);",
-    replace: "state.sequenceKeys.delete(name); state.workQueues.setSequence({ name, next: 1 });",
+    replace: "state.sequenceKeys.delete(name); state.sequences.set({ name, next: 1 });",
     withinSeeds: 5,
     why: "two orders receive the same number",
     by: /gave out \d+ in place of/,
@@ -129,8 +129,8 @@ export const QUEUES: readonly Bug[] = [
   {
     name: "a number belongs to the attempt, not to the item",
     file: `${STATE}/plan.js`,
-    find: "this.#numbers.get(token) ?? item.numbers;",
-    replace: "this.#numbers.get(token) ?? [];",
+    find: "this.#numbers.get(claim.token) ?? item.numbers",
+    replace: "this.#numbers.get(claim.token) ?? []",
     withinSeeds: 5,
     why: "a number is lost with each worker that dies, and the series has a gap",
     overrides: WORKERS,

@@ -3,7 +3,7 @@ import { parseDisaster } from "../disaster/plan.js";
 import type { Bug } from "./bug.js";
 
 const LEASES = "dist/state/lease/restored.js";
-const SEQUENCES = "dist/state/work-queue/restored-sequences.js";
+const SEQUENCES = "dist/state/sequence/restored.js";
 const JUMP = "dist/state/system/jump.js";
 
 const inDisaster = (plan: string, withinSeeds = 3) => ({

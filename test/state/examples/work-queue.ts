@@ -6,6 +6,7 @@ import { LEASE, type PermissionCases, type Recipes } from "./example.js";
 
 type Kind =
   | keyof typeof import("../../../src/state/work-queue/declarations.js").QUEUE
+  | keyof typeof import("../../../src/state/sequence/declarations.js").SEQUENCE
   | keyof typeof import("../../../src/state/work-queue/tenants/declarations.js").TENANT;
 
 export function queueCommands(of: Subjects): Recipes<Kind> {

@@ -269,7 +269,7 @@ const QUEUES: Record<string, Case> = {
     },
   },
   sequences: {
-    tables: ["workQueues"],
+    tables: ["sequences"],
     stages: { new: world => world.each(n => ({ kind: "sequence.next", name: uuid(n), count: 1 })) },
   },
   "sequence keys": {

@@ -168,14 +168,14 @@ const queues: Source = function* (state, found) {
 
 const sequenceKeys = rowsOf(
   "sequence-keys",
-  ({ workQueues }) => workQueues.sequences,
+  ({ sequences }) => sequences.records,
   (state, name) => state.sequenceKeys.bytesOf(name),
 );
 
 const sequences = rowsOf(
   "sequence",
-  ({ workQueues }) => workQueues.sequences,
-  ({ workQueues }, name) => workQueues.sequenceSize(name),
+  ({ sequences }) => sequences.records,
+  ({ sequences }, name) => sequences.sizeOf(name),
 );
 
 const definedJobs = rowsOf("job", ({ jobs }) => jobs.defined, jobCharge);

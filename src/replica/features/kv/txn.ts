@@ -33,7 +33,8 @@ import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCommand } from "../../kernel/permissions/authorize.js";
 import { type SpanFields, spanOf } from "../../kernel/permissions/spans.js";
 import { invalid } from "../../kernel/results/failure.js";
-import { drawOf, pushOf, pushResult } from "../queues/operations.js";
+import { pushOf, pushResult } from "../queues/operations.js";
+import { drawOf } from "../sequences/operations.js";
 import { deleteResult, isLongRange, keep, putResult, queryOf, rangeResult } from "./operations.js";
 
 /** Reports the first invalid part of a transaction. Thrown and caught only within this file. */

@@ -2,7 +2,7 @@
 import type { ResultOf } from "holdfast-protocol";
 import {
   type GroupView,
-  type ItemNumbers,
+  type IssuedNumbers,
   type ItemState,
   listGroupItems,
   listGroups,
@@ -64,7 +64,7 @@ const pageView = (core: ReplicaCore, { items, more }: QueueItemList): ResultOf<"
   more,
 });
 
-const numbersView = ({ sequence, first, last }: ItemNumbers) => ({ name: sequence, first, last });
+const numbersView = ({ sequence, first, last }: IssuedNumbers) => ({ name: sequence, first, last });
 
 function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
   const nowMs = core.clusterNowMs();

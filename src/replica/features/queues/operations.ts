@@ -1,6 +1,4 @@
-/**
- * Operations on work queues and sequences, except waiting for an item (`features/queues/claim.ts`).
- */
+/** Operations on work queues, except waiting for an item (`claim.ts`). */
 
 import { isLongListing, type ParamsOf, type ResultOf } from "holdfast-protocol";
 import {
@@ -8,18 +6,14 @@ import {
   claimableItems,
   claimDeadline,
   countDedupeKeys,
-  countSequenceKeys,
   deadItemsOf,
   expectationOf,
   type HoldDeadline,
-  isHeldSequence,
   listWorkQueues,
   muteOf,
   NEED,
-  nextInSequence,
   type PushedItem,
   type PushedResult,
-  readSequences,
   tenantSettingsOf,
   viewRate,
   viewWorkQueue,
@@ -30,7 +24,6 @@ import type { Workers } from "../../diagnosis/survey.js";
 import {
   type Handler,
   type PendingCall,
-  reading,
   unexpectedResult,
   withState,
   writing,
@@ -197,62 +190,6 @@ export const dropQueueKeys = writing<"queue.dropkeys">(
   result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
 );
 
-export const nextNumbers = writing<"sequence.next">(
-  params => ({ kind: "sequence.next", ...drawOf(params) }),
-  result => (result.kind === "sequence" ? { first: result.first, last: result.last } : null),
-);
-
-/** Also used for an allocation in a transaction. */
-export const drawOf = ({ count = 1, ...rest }: ParamsOf<"sequence.next">) => ({ ...rest, count });
-
-function sequenceView({ machine: { state } }: ReplicaCore, name: string): ResultOf<"sequence.get"> {
-  const lowestNumber = state.workQueues.sequences.get(name)?.lowest;
-  return {
-    nextNumber: nextInSequence(state, name),
-    ...given({
-      keyCount: countSequenceKeys(state, name) || undefined,
-      isHeld: isHeldSequence(state, name) || undefined,
-      lowestNumber,
-    }),
-  };
-}
-
-export const getSequence = reading<"sequence.get">(({ core }, { name }) =>
-  sequenceView(core, name),
-);
-
-export const listSequences = reading<"sequence.list">(
-  (call, { prefix = "", after = "", limit = DEFAULT_SHOWN }) => {
-    const { core } = call;
-    const { items, more } = pageFor(call, { after, limit }, place => {
-      const page = readSequences(core.machine.state, prefix, place.after, place.limit);
-      return { items: page.sequences, more: page.more };
-    });
-    const shown = items.map(({ name }) => ({ name, ...sequenceView(core, name) }));
-    return { sequences: shown, more };
-  },
-);
-
-export const setSequence = writing<"sequence.set">(
-  ({ name, nextNumber: next, afterRestore }) => ({
-    kind: "sequence.set",
-    name,
-    next,
-    ...given({ afterRestore: afterRestore || undefined }),
-  }),
-  result => (result.kind === "sequenceChanged" ? {} : null),
-);
-
-export const dropSequence = writing<"sequence.drop">(
-  ({ name, nextNumber: next }) => ({ kind: "sequence.drop", name, next }),
-  result => (result.kind === "sequenceChanged" ? {} : null),
-);
-
-export const dropSequenceKeys = writing<"sequence.dropkeys">(
-  ({ name }) => ({ kind: "sequence.dropKeys", name }),
-  result => (result.kind === "keysDropped" ? { dropped: result.count } : null),
-);
-
 type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
 
 /**
@@ -365,7 +302,7 @@ export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
   }));
 }
 
-export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
+export const QUEUE_OPERATIONS: Operations<"queue"> = {
   "queue.push": inLog(push),
   "queue.claim": inLog(claimItems),
   "queue.extend": inLog(extend),
@@ -382,10 +319,4 @@ export const QUEUE_OPERATIONS: Operations<"queue" | "sequence"> = {
   "queue.tenants": needing(({ name }, permissions) => permissions.name(NEED.read, name), tenants),
   "queue.configuretenants": inLog(configureTenants),
   "queue.limittenant": inLog(limitTenant),
-  "sequence.next": inLog(nextNumbers),
-  "sequence.get": needing(seeing, getSequence),
-  "sequence.list": needing(seeingList, listSequences),
-  "sequence.set": inLog(setSequence),
-  "sequence.drop": inLog(dropSequence),
-  "sequence.dropkeys": inLog(dropSequenceKeys),
 };

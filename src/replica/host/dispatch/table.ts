@@ -1,4 +1,5 @@
 /** Maps every operation of the protocol to its handler on this node. */
+
 import type { OperationName } from "holdfast-protocol";
 import { CLIENT_OPERATIONS } from "../../diagnosis/clients.js";
 import { DIAGNOSIS_OPERATIONS } from "../../diagnosis/operations.js";
@@ -16,6 +17,7 @@ import { CLUSTER_OPERATIONS } from "../../features/members/operations.js";
 import { PARTITION_OPERATIONS } from "../../features/partitions/operations.js";
 import { QUEUE_OPERATIONS } from "../../features/queues/operations.js";
 import { RECOVERY_OPERATIONS } from "../../features/recovery/operations.js";
+import { SEQUENCE_OPERATIONS } from "../../features/sequences/operations.js";
 import { inLog, type Operation } from "../../kernel/calls/operation.js";
 
 export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } = {
@@ -30,6 +32,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...ELECTION_OPERATIONS,
   ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
+  ...SEQUENCE_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...RECOVERY_OPERATIONS,
   ...ACCESS_OPERATIONS,

@@ -4,12 +4,12 @@ import { checkRoom } from "../../budget/room.js";
 import { SURCHARGE } from "../../budget/surcharges.js";
 import type { CommandOf } from "../../command/command.js";
 import { type CommandResult, type Refusal, refuse } from "../../command/result.js";
-import { invalid } from "../../kv/check.js";
+import { checkPlainName, invalid, invalidBecause } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
 import { announce } from "../changes.js";
-import { checkQueueName, MAX_DELAY_MS } from "../plan.js";
+import { MAX_DELAY_MS } from "../plan.js";
 import { MAX_RATE_LIMIT } from "../rate.js";
 import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
 import {
@@ -33,9 +33,6 @@ const MAX_CLAIMED = 1_000_000;
 const MAX_ITEMS = 1_000_000_000;
 const TENANTS_PER_STEP = 100;
 
-const reject = (parameter: string, problem: string): Refusal =>
-  refuse("INVALID_PARAMETER", { parameter, problem });
-
 export const sweepWork = ({ name }: { readonly name: string }, state: ReadonlyState): number =>
   (state.workQueues.get(name)?.tenants?.byName.size ?? 0) * WORK.change;
 
@@ -47,7 +44,7 @@ function checkLimits(change: TenantLimits, result: TenantLimits): Refusal | null
   if (rateWindowMs === undefined) return null;
   if (rateWindowMs === 0 || rateWindowMs > MAX_DELAY_MS) return invalid("rateWindowMs");
   return result.rateLimit === undefined
-    ? reject("rateWindowMs", "there is no rate limit; also give rateLimit")
+    ? invalidBecause("rateWindowMs", "there is no rate limit; also give rateLimit")
     : null;
 }
 
@@ -56,7 +53,7 @@ export function applyConfigureTenants(
   command: Configure,
 ): CommandResult | InSteps {
   const { workQueues } = state;
-  const refused = checkQueueName(state, command.name);
+  const refused = checkPlainName(state, command.name);
   if (refused !== null) return refused;
   const found = workQueues.get(command.name);
   const before = found?.tenancy ?? null;
@@ -93,7 +90,7 @@ function checkFirstRoom(state: ReplicatedState, name: string): Refusal | null {
 function turnedOff(before: Tenancy | null, command: Configure): Tenancy | Refusal | null {
   const { label, returnDelaysTenant, limits } = command;
   if ((label ?? returnDelaysTenant) !== undefined || !areLimitsEqual(limits, NO_LIMITS))
-    return reject("off", "it cannot be combined with other settings");
+    return invalidBecause("off", "it cannot be combined with other settings");
   return before && { ...before, isOn: false, returnDelaysTenant: false, defaults: NO_LIMITS };
 }
 
@@ -105,12 +102,15 @@ function turnedOn(
   const before = queue?.tenancy;
   const label = command.label ?? (before?.isOn === true ? before.label : undefined);
   if (label === undefined)
-    return reject("label", "the queue has no tenants; name the label that contains the tenant");
+    return invalidBecause(
+      "label",
+      "the queue has no tenants; name the label that contains the tenant",
+    );
   if (label === "" || label.length > state.limits.maxLabelNameBytes) return invalid("label");
   // Equal values of two labels would otherwise share their items, limits and pause.
   if (before?.label !== label && (queue?.tenants?.byName.size ?? 0) > 0) {
     const problem = `the queue has tenants of the label ${before?.label}; turn tenants off, and retry when their items have finished or been purged`;
-    return reject("label", problem);
+    return invalidBecause("label", problem);
   }
   const defaults = changedLimits(before?.defaults ?? NO_LIMITS, command.limits);
   const returnDelaysTenant = command.returnDelaysTenant ?? before?.returnDelaysTenant ?? false;
@@ -153,7 +153,10 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (why.length > limits.maxProgressBytes) return invalid("why");
   const queue = workQueues.get(name);
   if (queue?.tenancy?.isOn !== true || queue.tenants === null)
-    return reject("tenant", "the queue has no tenants; turn them on first by naming their label");
+    return invalidBecause(
+      "tenant",
+      "the queue has no tenants; turn them on first by naming their label",
+    );
   const { defaults } = queue.tenancy;
   const before = queue.tenants.byName.get(tenantName)?.record;
   const kept = command.clear === true ? NO_LIMITS : (before?.exception ?? NO_LIMITS);

@@ -1,6 +1,7 @@
 /** One tenant of a work queue: its stored record, and the data that is derived from its items. */
+import { eightBytes } from "../../kv/number-key.js";
 import type { ClaimOrder } from "../claim-order.js";
-import { eightBytes, noItems } from "../item.js";
+import { noItems } from "../item.js";
 import { type ClaimBatch, capacityOf, type Rated } from "../rate.js";
 import type { QueuePause } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";

@@ -59,7 +59,7 @@ const tokenOf = (result: ResultOf<"lock.acquire">): number =>
 /** Sends its first calls before `elect` runs, so that they compete with the jump. */
 function work(s: RestoredCluster, issued: Issued, at: number, elect = (): unknown => null): void {
   const name = `n${s.loop.wallMs()}-${s.machines[at]?.appliedIndex}`;
-  const hasSequence = s.machines[at]?.state.workQueues.sequences.has("s") === true;
+  const hasSequence = s.machines[at]?.state.sequences.records.has("s") === true;
   const acquire = s.call("lock.acquire", { name, ttlMs: 60_000 }, at);
   const push = s.call("queue.push", { name, value: "" }, at);
   const next = hasSequence ? s.call("sequence.next", { name: "s", count: 1_000 }, at) : null;

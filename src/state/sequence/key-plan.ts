@@ -1,22 +1,13 @@
-/** The part of a `QueuePlan` that binds sequence numbers to keys. */
+/** The part of a `SequencePlan` that binds sequence numbers to keys. */
 
 import { budgetFull } from "../budget/room.js";
 import { shareBytesFor } from "../budget/shares.js";
-import { type Refusal, refuse } from "../command/result.js";
-import { invalid } from "../kv/check.js";
+import type { Refusal } from "../command/result.js";
+import { invalid, invalidBecause } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import type { ItemNumbers } from "./item.js";
-import {
-  DEFAULT_KEEP_MS,
-  type KeyedNumbers,
-  keyedBytes,
-  MAX_KEEP_MS,
-  storageKey,
-} from "./sequence-keys.js";
-import type { Draw } from "./step-codec.js";
-
-const reject = (parameter: string, problem: string): Refusal =>
-  refuse("INVALID_PARAMETER", { parameter, problem });
+import type { Draw } from "./draw-codec.js";
+import { DEFAULT_KEEP_MS, type KeyedNumbers, keyedBytes, MAX_KEEP_MS, storageKey } from "./keys.js";
+import type { IssuedNumbers } from "./sequences.js";
 
 export function checkKeyed(
   { limits }: ReplicatedState,
@@ -25,16 +16,19 @@ export function checkKeyed(
   if (key === undefined)
     return keepMs === undefined
       ? null
-      : reject("keepMs", "it applies only to a key; also give key");
+      : invalidBecause("keepMs", "it applies only to a key; also give key");
   if (key === "" || key.length > limits.maxOwnerBytes) return invalid("key");
-  if (item !== undefined) return reject("key", "give either key or item, not both");
+  if (item !== undefined) return invalidBecause("key", "give either key or item, not both");
   return keepMs === 0 || (keepMs ?? 0) > MAX_KEEP_MS ? invalid("keepMs") : null;
 }
 
-export function checkSameCount({ first, last }: ItemNumbers, count: number): Refusal | null {
+export function checkSameCount({ first, last }: IssuedNumbers, count: number): Refusal | null {
   const original = last - first + 1;
   if (count === original) return null;
-  return reject("count", `the key was first used with a count of ${original}; use the same count`);
+  return invalidBecause(
+    "count",
+    `the key was first used with a count of ${original}; use the same count`,
+  );
 }
 
 export class KeyPlan {
@@ -56,7 +50,7 @@ export class KeyPlan {
   }
 
   /** A later request can extend the retention of a key, but cannot shorten it. */
-  keep(key: string, { sequence, first, last }: ItemNumbers, keepMs = DEFAULT_KEEP_MS): void {
+  keep(key: string, { sequence, first, last }: IssuedNumbers, keepMs = DEFAULT_KEEP_MS): void {
     const before = this.get(sequence, key);
     const untilMs = Math.max(before?.untilMs ?? 0, this.#state.clusterTimeMs + keepMs);
     const record = { sequence, key, first, last, untilMs };

@@ -2,10 +2,12 @@
  * The numbers that sequences have issued for keys, since format 7. A key is never forgotten early,
  * because its next request would then receive a second number.
  */
+
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { KeyMap } from "../kv/key-map.js";
-import { eightBytes, type ItemNumbers } from "./item.js";
+import { eightBytes } from "../kv/number-key.js";
+import type { IssuedNumbers } from "./sequences.js";
 
 // These values affect the results of commands, so they are part of the log entry format.
 export const DEFAULT_KEEP_MS = 2_592_000_000;
@@ -13,7 +15,7 @@ export const MAX_KEEP_MS = 31_622_400_000;
 const MAX_EXPIRED_PER_ENTRY = 1_000;
 const KEY_BYTES = 300;
 
-export interface KeyedNumbers extends ItemNumbers {
+export interface KeyedNumbers extends IssuedNumbers {
   readonly key: string;
   /** The cluster time until which the key is remembered. */
   readonly untilMs: number;

@@ -6,35 +6,33 @@
 import { checkRoom } from "../budget/room.js";
 import { type Refusal, refuse } from "../command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
-import type { Sequence } from "./work-queues.js";
+import type { Sequence } from "./sequences.js";
 
 /** Must precede the jump, because a sequence can be set back as far as its number in the copy. */
-export function markSequencesRestored({ workQueues }: ReplicatedState): void {
+export function markSequencesRestored({ sequences }: ReplicatedState): void {
   const all: Sequence[] = [];
-  workQueues.sequences.scan("", null, (_name, sequence) => all.push(sequence) > 0);
+  sequences.records.scan("", null, (_name, sequence) => all.push(sequence) > 0);
   for (const { name, next, lowest = next } of all)
-    workQueues.setSequence({ name, next, lowest, isUnset: true });
+    sequences.set({ name, next, lowest, isUnset: true });
 }
 
-export function isHeldSequence({ restore, workQueues }: ReadonlyState, name: string): boolean {
+export function isHeldSequence({ restore, sequences }: ReadonlyState, name: string): boolean {
   if (restore?.holdsSequences !== true) return false;
-  const sequence = workQueues.sequences.get(name);
+  const sequence = sequences.get(name);
   return sequence === undefined || sequence.isUnset === true;
 }
 
 /** The number of held sequences that are in the copy or have been requested since. */
-export const countHeldSequences = ({ restore, workQueues }: ReadonlyState): number =>
-  restore?.holdsSequences === true ? workQueues.unsetSequences : 0;
+export const countHeldSequences = ({ restore, sequences }: ReadonlyState): number =>
+  restore?.holdsSequences === true ? sequences.unsetCount : 0;
 
 /** The number of sequences whose next number is the result of the jump. */
-export const countJumpingSequences = ({ restore, workQueues }: ReadonlyState): number =>
-  restore === null || restore.holdsSequences || restore.keepsSequences
-    ? 0
-    : workQueues.unsetSequences;
+export const countJumpingSequences = ({ restore, sequences }: ReadonlyState): number =>
+  restore === null || restore.holdsSequences || restore.keepsSequences ? 0 : sequences.unsetCount;
 
 /** The lowest number to which the sequence can be set. */
-export function lowestInSequence({ workQueues }: ReadonlyState, name: string): number {
-  const sequence = workQueues.sequences.get(name);
+export function lowestInSequence({ sequences }: ReadonlyState, name: string): number {
+  const sequence = sequences.get(name);
   return sequence?.lowest ?? sequence?.next ?? 1;
 }
 
@@ -43,7 +41,7 @@ export function lowestInSequence({ workQueues }: ReadonlyState, name: string): n
  * sequence is used. A program that seeds its sequence at each start does not end the hold.
  */
 export function afterSet(state: ReplicatedState, set: Sequence, afterRestore: boolean): Sequence {
-  const before = state.workQueues.sequences.get(set.name);
+  const before = state.sequences.get(set.name);
   const isRecovering = state.restore !== null && (state.isQuiet || state.restore.holdsSequences);
   const lowest = before === undefined && isRecovering ? 1 : before?.lowest;
   if (lowest === undefined) return set;
@@ -62,10 +60,10 @@ export function checkMayIssue(state: ReplicatedState, name: string): Refusal | n
  * needs it. This is the only change that a rejected command makes.
  */
 export function listIfHeld(state: ReplicatedState, { code, details }: Refusal): void {
-  const { workQueues } = state;
+  const { sequences } = state;
   const { name, isHeld } = details;
   if (code !== "UNAVAILABLE" || isHeld !== true || typeof name !== "string") return;
-  const growth = workQueues.sequenceGrowth(name);
+  const growth = sequences.growth(name);
   if (growth > 0 && checkRoom(state, "overhead", growth) === null)
-    workQueues.setSequence({ name, next: 1, lowest: 1, isUnset: true });
+    sequences.set({ name, next: 1, lowest: 1, isUnset: true });
 }
