@@ -49,6 +49,12 @@ export class DeadlineHeap<Id extends string | number> {
     }
   }
 
+  /** Like `set`, but a null deadline removes `id`. */
+  setOrDelete(id: Id, deadline: number | null): void {
+    if (deadline === null) this.delete(id);
+    else if (this.deadlineOf(id) !== deadline) this.set(id, deadline);
+  }
+
   /** Removes `id`. Returns true if it was in the heap. */
   delete(id: Id): boolean {
     const place = this.#places.get(id);

@@ -28,8 +28,9 @@ import { KeyspaceStream } from "./kv/keyspace-stream.js";
 import { checkPast, readRange } from "./kv/range.js";
 import { readTxn } from "./kv/txn.js";
 import { STATE_LIMITS, type StateLimits } from "./limits.js";
+import { MachineState, type ObservedState } from "./observed-state.js";
 import type { MachineOutput, StateStop } from "./output.js";
-import { type ReadonlyState, ReplicatedState } from "./replicated-state.js";
+import type { ReadonlyState } from "./replicated-state.js";
 import { Responses } from "./responses.js";
 import { forgetEnded, forgetExcess, forgetSequenceKeys, hasExcess } from "./retention.js";
 import { updateRanking } from "./run-history/ranking.js";
@@ -47,7 +48,7 @@ const MAX_CLUSTER_TIME_MS = 2 ** 52;
 
 export class StateMachine {
   readonly #bytes: Bytes;
-  readonly #state: ReplicatedState;
+  readonly #state: MachineState;
   readonly #entry: EntryReader;
   readonly #skipping: Skipping;
   readonly #responses: Responses;
@@ -62,9 +63,9 @@ export class StateMachine {
   #unusedBefore = 0;
 
   /** Creates an empty state with these limits, or wraps a `state` that the loader has built. */
-  constructor(bytes: Bytes, limits: StateLimits = STATE_LIMITS, state?: ReplicatedState) {
+  constructor(bytes: Bytes, limits: StateLimits = STATE_LIMITS, state?: MachineState) {
     this.#bytes = bytes;
-    const held = state ?? new ReplicatedState(bytes, limits);
+    const held = state ?? new MachineState(bytes, limits);
     this.#state = held;
     this.#entry = new EntryReader(bytes);
     this.#skipping = new Skipping(() => this.#entry.frame);
@@ -75,7 +76,7 @@ export class StateMachine {
    * The read-only state, which is passed to every read function. Reads see exactly the entries that
    * have been applied so far.
    */
-  get state(): ReadonlyState {
+  get state(): ObservedState {
     return this.#whole();
   }
   get appliedIndex(): number {
@@ -115,7 +116,7 @@ export class StateMachine {
     return this.#isHalfApplied && this.#state.applying.endingLeases.has(lease);
   }
 
-  #whole(): ReplicatedState {
+  #whole(): MachineState {
     assert(!this.#isHalfApplied, "a half-applied state is not read");
     return this.#state;
   }

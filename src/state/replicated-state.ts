@@ -45,6 +45,7 @@ import { QuietTime } from "./system/quiet-time.js";
 import type { Restore } from "./system/recovery.js";
 import { NEVER, Timestamp } from "./timestamp.js";
 import { History } from "./watch/history.js";
+import type { QueueObserver } from "./work-queue/observer.js";
 import { WorkQueues } from "./work-queue/work-queues.js";
 
 export class ReplicatedState {
@@ -79,7 +80,7 @@ export class ReplicatedState {
   pendingJump: PendingJump | null = null;
   /** The last restore since format 8, if there was one. */
   restore: Restore | null = null;
-  readonly workQueues = new WorkQueues(() => this.clusterTimeMs);
+  readonly workQueues: WorkQueues;
   readonly sequences = new Sequences();
   readonly sequenceKeys = new SequenceKeys();
   readonly access = new Access();
@@ -122,8 +123,9 @@ export class ReplicatedState {
   // Not part of the state.
   readonly keys: SequencedKeys;
 
-  constructor(bytes: Bytes, limits: StateLimits) {
+  constructor(bytes: Bytes, limits: StateLimits, queueObserver: QueueObserver) {
     this.limits = limits;
+    this.workQueues = new WorkQueues(queueObserver, () => this.clusterTimeMs);
     this.slots = new Slots(this.runLedger);
     this.jobs = new Jobs(this.runLedger);
     this.keys = new SequencedKeys(bytes);

@@ -9,7 +9,7 @@ import {
   STATE_LIMITS,
   StateMachine,
 } from "../../src/state/index.js";
-import { ReplicatedState } from "../../src/state/replicated-state.js";
+import { MachineState } from "../../src/state/observed-state.js";
 import { cases } from "../effort.js";
 import { Driver, restored } from "./driver.js";
 import { LockModel, type ModelRequest } from "./lock-model.js";
@@ -122,7 +122,7 @@ class Both {
   /** Gets the same commands, and is never restored. */
   readonly steady: Driver;
   /** The state behind `steady`. */
-  readonly world: ReplicatedState;
+  readonly world: MachineState;
   readonly model: LockModel;
   circles = 0;
   full = 0;
@@ -131,7 +131,7 @@ class Both {
     const limits = { ...STATE_LIMITS, minTtlMs: 1, maxEntangledEntries };
     this.driver = new Driver(limits);
     this.steady = new Driver(limits);
-    this.world = new ReplicatedState(nodeBytes, limits);
+    this.world = new MachineState(nodeBytes, limits);
     this.steady.machine = new StateMachine(nodeBytes, limits, this.world);
     this.model = new LockModel(maxEntangledEntries);
     for (const lease of LEASES) this.#grant(lease);

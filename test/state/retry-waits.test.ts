@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { QueueItem } from "../../src/state/work-queue/item.js";
-import { RetryCounts } from "../../src/state/work-queue/retry-counts.js";
-import { RetryWaits } from "../../src/state/work-queue/waits.js";
+import { RetryCounts } from "../../src/state/work-queue/observed/retry-counts.js";
+import { RetryWaits } from "../../src/state/work-queue/observed/waits.js";
 
 const PHASES = {
   pushedWithDelay: { place: 0, rank: 0, dueMs: 1 },

@@ -9,8 +9,8 @@ import { FIRST_ENTRY_FORMAT } from "../command/number.js";
 import { SINCE } from "../formats.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
 import { StateMachine } from "../machine.js";
+import { MachineState } from "../observed-state.js";
 import type { StateStop } from "../output.js";
-import { ReplicatedState } from "../replicated-state.js";
 import { ITEM, readText, STATE_FORMAT, STATE_MAGIC } from "./format.js";
 import type { ReadField, SectionLoader } from "./section.js";
 import { SECTIONS } from "./table.js";
@@ -19,7 +19,7 @@ const MAX_FRAME_BYTES = 8;
 
 export class SnapshotLoader {
   readonly #bytes: Bytes;
-  readonly #state: ReplicatedState;
+  readonly #state: MachineState;
   readonly #reader: Reader;
   #rest: Uint8Array;
   #items = 0;
@@ -30,7 +30,7 @@ export class SnapshotLoader {
 
   constructor(bytes: Bytes) {
     this.#bytes = bytes;
-    this.#state = new ReplicatedState(bytes, STATE_LIMITS);
+    this.#state = new MachineState(bytes, STATE_LIMITS);
     const read: ReadField = (field, from) =>
       field.read(from, "item", { format: this.#state.entryFormat, end: -1 }, 0);
     this.#sections = SECTIONS.map(section => section.load(this.#state, read));

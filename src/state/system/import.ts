@@ -12,7 +12,7 @@ import { KvRecord, LockRequest, PLAIN_KEY } from "../kv/record.js";
 import { lockNameOfNewKey, sequenceNumberOf } from "../kv/sequence.js";
 import { Lease } from "../lease/lease.js";
 import { STATE_LIMITS, type StateLimits } from "../limits.js";
-import { ReplicatedState } from "../replicated-state.js";
+import { MachineState } from "../observed-state.js";
 import { SnapshotStream, type StateView } from "../snapshot/stream.js";
 import { NEVER } from "../timestamp.js";
 import { FIRST_JUMP_TARGET, REVISIONS_SKIPPED } from "./jump.js";
@@ -52,7 +52,7 @@ const NEWEST = { entryFormat: ENTRY_FORMAT };
 
 export class StateImport {
   readonly #bytes: Bytes;
-  readonly #state: ReplicatedState;
+  readonly #state: MachineState;
   readonly #sourceRevision: number;
   /** Keys with a lease are stored only at the end, when it is known which leases exist. */
   readonly #leased = new Map<string, KvRecord[]>();
@@ -63,7 +63,7 @@ export class StateImport {
   constructor(bytes: Bytes, revision: number, wallMs: number) {
     this.#bytes = bytes;
     this.#sourceRevision = revision;
-    const state = new ReplicatedState(bytes, STATE_LIMITS);
+    const state = new MachineState(bytes, STATE_LIMITS);
     state.upgrade(BASE_ENTRY_FORMAT);
     state.appliedIndex = 1;
     state.revision = revision;

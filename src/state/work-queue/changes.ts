@@ -127,7 +127,7 @@ export function fail(
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
-  queue.lastWorkedMs = nowMs;
+  workQueues.observer.attemptEnded(queue);
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
   const deaths = isDeath ? item.deaths + 1 : 0;
@@ -195,7 +195,7 @@ export function remove(
   const { workQueues } = state;
   if (why === "done") {
     recordClaim(state, queue.name, item.sinceMs);
-    queue.lastWorkedMs = state.clusterTimeMs;
+    workQueues.observer.attemptEnded(queue);
   }
   if (stateOf(item) === "ready") queue.orderOf(item).withdraw(item);
   workQueues.put(queue, item, null);

@@ -1,7 +1,9 @@
 /** The order in which the ready items of a queue, or of one of its tenants, are claimed. */
+
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { QueueItem } from "./item.js";
+import type { QueueObservations } from "./observed/observations.js";
 
 /** A marker for a removed item. No item has this id. */
 const GONE = 0;
@@ -61,8 +63,11 @@ export class ReadyItems {
     return this.#isReturnedNext ? this.#returned?.nextId() : this.#ids[this.#first];
   }
 
-  /** Whether any item has not been put back. Only a hint, because a snapshot does not record that. */
-  get hasNew(): boolean {
+  /**
+   * Whether any item has not been put back. A snapshot does not record that, so the parameter
+   * restricts the method to reads.
+   */
+  hasNew(_observed: QueueObservations): boolean {
     return this.#first < this.#ids.length;
   }
 

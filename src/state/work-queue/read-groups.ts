@@ -2,10 +2,11 @@
  * Reads of a work queue's groups. They may examine a million records, so they are generators whose
  * steps take about a millisecond. Entries may be applied between two steps.
  */
+
 import { ByteBudget } from "../byte-budget.js";
-import type { ReadonlyState } from "../replicated-state.js";
-import type { DeadItems } from "./deaths.js";
+import type { ObservedState } from "../observed-state.js";
 import { itemBytes, itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
+import type { DeadItems } from "./observed/deaths.js";
 import type { QueueItemList } from "./read.js";
 import { labelOf } from "./tenants/tenant-table.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
@@ -47,7 +48,7 @@ const worstFirst = (a: Ranked, b: Ranked): number =>
   (a.name < b.name ? -1 : 1);
 
 function activeGroup(
-  { workQueues }: ReadonlyState,
+  { workQueues }: ObservedState,
   queue: WorkQueue,
   name: string,
   ids: IdQueue,
@@ -70,11 +71,11 @@ const idleGroup = ({ group, sinceMs }: QueueItem): Ranked => ({
 });
 
 /** Returns null if the group has neither a backlog nor dead items. */
-export function viewGroup(state: ReadonlyState, name: string, group: string): GroupView | null {
+export function viewGroup(state: ObservedState, name: string, group: string): GroupView | null {
   const queue = state.workQueues.get(name);
   if (queue === undefined) return null;
   const ids = queue.groups.get(group);
-  const dead = state.workQueues.deaths.ofGroup(queue.number, group);
+  const dead = state.observed.deaths.ofGroup(queue.number, group);
   if (ids === undefined) return dead && { ...idleGroup(dead.first), dead, error: dead.last.error };
   const ranked = activeGroup(state, queue, group, ids);
   const { head } = ranked;
@@ -83,14 +84,14 @@ export function viewGroup(state: ReadonlyState, name: string, group: string): Gr
 }
 
 /** Yields each group, and null for each record that adds no group. */
-function* allGroups(state: ReadonlyState, queue: WorkQueue): Generator<Ranked | null> {
+function* allGroups(state: ObservedState, queue: WorkQueue): Generator<Ranked | null> {
   // New groups are appended to the map, so the loop needs a bound to finish on a busy queue.
   let left = queue.groups.size;
   for (const [name, ids] of queue.groups) {
     if (left-- === 0) break;
     yield activeGroup(state, queue, name, ids);
   }
-  for (const item of state.workQueues.deaths.firstOfGroups(queue.number))
+  for (const item of state.observed.deaths.firstOfGroups(queue.number))
     yield queue.groups.has(item.group) ? null : idleGroup(item);
 }
 
@@ -99,7 +100,7 @@ function* allGroups(state: ReadonlyState, queue: WorkQueue): Generator<Ranked | 
  * backlog, and then those with only dead items. Each part begins with the oldest group.
  */
 export function* listGroups(
-  state: ReadonlyState,
+  state: ObservedState,
   name: string,
   limit: number,
 ): Generator<void, GroupList, undefined> {
@@ -121,7 +122,7 @@ export function* listGroups(
 
 /** Keeps at most twice `limit` groups in memory. `others` counts the groups that were dropped. */
 function* worstGroups(
-  state: ReadonlyState,
+  state: ObservedState,
   queue: WorkQueue,
   limit: number,
 ): Generator<void, { readonly names: readonly string[]; readonly others: number }, undefined> {
@@ -158,7 +159,7 @@ export interface GroupItemsQuery {
  * index of all items by group would make every push more expensive.
  */
 export function* listGroupItems(
-  { workQueues, limits }: ReadonlyState,
+  { workQueues, limits }: ObservedState,
   { name, group, tenant, only, afterId, limit }: GroupItemsQuery,
 ): Generator<void, QueueItemList, undefined> {
   const queue = workQueues.get(name);

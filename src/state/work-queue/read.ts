@@ -1,14 +1,15 @@
 /** Reads of work queues and their items. Lists are limited to what fits in a response. */
 
 import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
+import type { ObservedState } from "../observed-state.js";
 import type { ReadonlyState } from "../replicated-state.js";
-import type { DeadItems } from "./deaths.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemBytes, itemKey, noItems, type QueueItem } from "./item.js";
+import type { DeadItems } from "./observed/deaths.js";
+import { awaitsRetry } from "./observed/waits.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { Tenancy } from "./tenants/limits.js";
-import { awaitsRetry } from "./waits.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
 export interface WorkQueueView {
@@ -52,7 +53,7 @@ const QUEUE_BYTES = 400;
 /** If a queue starts with this many dead items, `oldestMs` switches to a binary search. */
 const MAX_SCANNED_DEAD = 20;
 
-export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView {
+export function viewWorkQueue(state: ObservedState, name: string): WorkQueueView {
   const queue = state.workQueues.get(name);
   if (queue === undefined)
     return {
@@ -78,8 +79,7 @@ export function viewWorkQueue(state: ReadonlyState, name: string): WorkQueueView
     counts: { ...counts },
     oldestMs: oldestMs(state, queue),
     readySinceMs: readySinceMs(state, queue),
-    waitingSinceMs:
-      tenants === null ? state.workQueues.waits.earliestMs(queue.number) : tenants.waitingSinceMs,
+    waitingSinceMs: state.observed.waitingSinceMs(queue),
     groupCount: queue.groups.size,
     rateLimitedUntilMs: limitedUntilMs(queue.record) || queue.record.rateFreedMs,
   };
@@ -100,18 +100,20 @@ export function filledAtMs({ workQueues }: ReadonlyState, name: string): number 
 
 /** Summarizes the dead items that block their groups, or the others. Null if there are none. */
 export function deadItemsOf(
-  { workQueues }: ReadonlyState,
+  { observed, workQueues }: ObservedState,
   name: string,
   which: "blocking" | "others",
 ): DeadItems | null {
   const queue = workQueues.get(name);
   if (queue === undefined || queue.counts.dead === 0) return null;
-  return workQueues.deaths.ofQueue(queue.number, which === "blocking");
+  return observed.deaths.ofQueue(queue.number, which === "blocking");
 }
 
-function readySinceMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
+function readySinceMs({ observed, workQueues }: ObservedState, queue: WorkQueue): number | null {
   const item = workQueues.item(queue, queue.nextId ?? 0);
-  return item === undefined ? null : Math.max(item.sinceMs, queue.tenants?.next?.changedMs ?? 0);
+  if (item === undefined) return null;
+  const tenant = queue.tenants?.of(item);
+  return Math.max(item.sinceMs, tenant === undefined ? 0 : observed.ofTenant(tenant).changedMs);
 }
 
 function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {
@@ -144,7 +146,7 @@ function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | nul
   return workQueues.item(queue, id)?.pushedMs ?? null;
 }
 
-export function listWorkQueues(state: ReadonlyState, ...page: Page): WorkQueueList {
+export function listWorkQueues(state: ObservedState, ...page: Page): WorkQueueList {
   const { found, more } = pageByName(
     state.workQueues.records,
     page,
@@ -231,7 +233,7 @@ export interface LastAttempt {
  * delays that have passed, so a retry that is due by `untilMs` can be next too.
  */
 export function nextLastAttempt(
-  { workQueues }: ReadonlyState,
+  { observed, workQueues }: ObservedState,
   name: string,
   untilMs: number,
 ): LastAttempt | null {
@@ -245,7 +247,7 @@ export function nextLastAttempt(
   );
   if (item === undefined) return null;
   const isRetry = item.attempt > 0;
-  const hasNew = queue.orderOf(item).ready.hasNew || (queue.tenants?.eligible ?? 0) > 1;
+  const hasNew = queue.orderOf(item).ready.hasNew(observed) || (queue.tenants?.eligible ?? 0) > 1;
   const delaysUntried = !isRetry || hasNew || queue.counts.blocked > 0;
   return { id: item.id, isRetry, delaysUntried };
 }
@@ -269,12 +271,16 @@ export function viewRate(state: ReadonlyState, name: string, nowMs: number): Rat
  * Returns the time until the rate limits of a queue and its tenants allow a claim. Returns 0 unless
  * they are the only reason that a worker cannot claim an item now.
  */
-export function throttledForMs({ workQueues, clusterTimeMs }: ReadonlyState, name: string): number {
+export function throttledForMs(
+  { observed, workQueues, clusterTimeMs }: ObservedState,
+  name: string,
+): number {
   const queue = workQueues.get(name);
   if (queue === undefined || queue.freeSlots === 0) return 0;
   const ownMs = limitedUntilMs(queue.record);
   if (queue.claimableWithoutRate > 0) return Math.max(0, ownMs - clusterTimeMs);
-  const tenantMs = queue.tenants?.throttledUntilMs ?? Number.POSITIVE_INFINITY;
+  const tenantMs =
+    observed.ofQueue(queue).throttledTenants?.nextDeadline() ?? Number.POSITIVE_INFINITY;
   if (!Number.isFinite(tenantMs)) return 0;
   // The deadline may have passed already, because an entry handles only a portion of the deadlines.
   return Math.max(1, Math.max(ownMs, tenantMs) - clusterTimeMs);
@@ -288,11 +294,16 @@ export const countDedupeKeys = (state: ReadonlyState, name: string): number =>
   state.workQueues.get(name)?.dedupeKeys ?? 0;
 
 /** Returns when a claim of the queue last ended, or 0 if this node does not know. */
-export const lastWorkedMs = (state: ReadonlyState, name: string): number =>
-  state.workQueues.get(name)?.lastWorkedMs ?? 0;
+export function lastWorkedMs({ observed, workQueues }: ObservedState, name: string): number {
+  const queue = workQueues.get(name);
+  return queue === undefined ? 0 : observed.ofQueue(queue).lastWorkedMs;
+}
 
 /** Returns the start of the longest wait for retries that this node knows, or null if none waits. */
-export function retryingSinceMs({ workQueues }: ReadonlyState, name: string): number | null {
+export function retryingSinceMs(
+  { observed, workQueues }: ObservedState,
+  name: string,
+): number | null {
   const queue = workQueues.get(name);
-  return queue === undefined ? null : workQueues.retryWaits.earliestMs(queue.number);
+  return queue === undefined ? null : observed.retryWaits.earliestMs(queue.number);
 }

@@ -115,11 +115,8 @@ export class WorkQueue {
   bytes = 0;
   /** The part of `bytes` that the dedupe keys use. */
   dedupeBytes = 0;
-  /**
-   * The cluster time at which a claim last ended. It is only a hint for the diagnosis:
-   * snapshots do not contain it, so no command may depend on it.
-   */
-  lastWorkedMs = 0;
+  /** Belongs to the `QueueObserver`. The type keeps commands from reading it. */
+  observed: unknown = null;
 
   constructor(record: QueueRecord) {
     this.record = record;

@@ -8,14 +8,12 @@ import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
-import { Deaths } from "./deaths.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
+import type { QueueObserver } from "./observer.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
-import { RetryCounts } from "./retry-counts.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
 import type { Tenancy } from "./tenants/limits.js";
 import { TenantTable } from "./tenants/tenant-table.js";
-import { RetryWaits, Waits } from "./waits.js";
 import { IdQueue, pauseBytes, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
 /** A dedupe key that is taken. Immutable. */
@@ -50,11 +48,6 @@ export class WorkQueues {
   readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
-  readonly deaths = new Deaths();
-  /** Both indexes of waits use the number of an item's tenant, or else that of its queue. */
-  readonly waits = new Waits();
-  readonly retryWaits = new RetryWaits();
-  readonly retryCounts = new RetryCounts();
   /** Ids of delayed items, by the items' keys. */
   readonly delayed = new KeyMap<number>();
   /**
@@ -73,9 +66,11 @@ export class WorkQueues {
   /** The size of all dedupe keys, including their surcharges. */
   dedupeBytes = 0;
   readonly tenants: TenantTable;
+  readonly observer: QueueObserver;
 
   /** `nowMs` returns the cluster time. */
-  constructor(nowMs: () => number) {
+  constructor(observer: QueueObserver, nowMs: () => number) {
+    this.observer = observer;
     this.tenants = new TenantTable(this, nowMs);
   }
 
@@ -161,9 +156,7 @@ export class WorkQueues {
   }
 
   #scheduleRate(record: QueueRecord): void {
-    const dueMs = rateDeadlineMs(record);
-    if (dueMs === 0) this.ratesDue.delete(record.number);
-    else this.ratesDue.set(record.number, dueMs);
+    this.ratesDue.setOrDelete(record.number, rateDeadlineMs(record) || null);
   }
 
   /** Deletes a queue that has no items, no dedupe keys, no tenants and default settings. */
@@ -212,17 +205,17 @@ export class WorkQueues {
    */
   put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const either = (item ?? prev) as QueueItem;
-    const { id, tenant = 0 } = either;
+    const { id } = either;
     const key = itemKey(queue.number, id);
     if (prev !== null) this.#count(queue, prev, -1);
     if (item !== null) this.#count(queue, item, 1);
     if (item === null) this.items.delete(key);
     else this.items.set(key, item);
     this.#putClaim(prev, item);
-    this.waits.put(tenant || queue.number, prev, item);
-    this.retryWaits.put(tenant || queue.number, prev, item);
+
+    this.observer.itemChanged(queue, prev, item);
     if (queue.tenants !== null) this.tenants.put(queue, queue.tenants.of(either), prev, item);
-    this.retryCounts.put(prev, item);
+
     reschedule(this.due, key, prev?.dueMs, item?.dueMs);
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);
@@ -237,9 +230,6 @@ export class WorkQueues {
     queue.size += by;
     queue.counts[stateOf(item)] += by;
     this.grow(queue, by * itemBytes(item), by * itemSurcharge(item));
-    if (!item.dead) return;
-    if (by === 1) this.deaths.add(item);
-    else this.deaths.delete(item);
   }
 
   #putClaim(prev: QueueItem | null, item: QueueItem | null): void {

@@ -168,7 +168,7 @@ export function itemCase(
   name = (_: number) => "mails",
 ): Case {
   return {
-    tables: ["workQueues"],
+    tables: ["workQueues", "observed"],
     grows: true,
     prepare: world => {
       grantFew(world);
@@ -248,7 +248,7 @@ const QUEUES: Record<string, Case> = {
   "items with a queue and a group each": itemCase(() => ({ group: "g" }), {}, uuid),
   tenants: tenantCase(),
   "dedupe keys": {
-    tables: ["workQueues"],
+    tables: ["workQueues", "observed"],
     prepare: grantFew,
     stages: {
       "with their items": world =>

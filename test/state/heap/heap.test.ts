@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { nodeBytes } from "../../../src/server/ports/index.js";
 import { STATE_LIMITS } from "../../../src/state/index.js";
-import { ReplicatedState } from "../../../src/state/replicated-state.js";
+import { MachineState } from "../../../src/state/observed-state.js";
 import { CASES } from "./cases.js";
 import { stagesOutsideMargin } from "./margin.js";
 
@@ -20,7 +20,7 @@ const BOUNDED = {
 const NOT_TABLES = ["limits", "quietTime", "applying", "keys"];
 
 test("every table of the state is measured, or has a limit of its own", () => {
-  const tables = Object.entries(new ReplicatedState(nodeBytes, STATE_LIMITS))
+  const tables = Object.entries(new MachineState(nodeBytes, STATE_LIMITS))
     .filter(([name, value]) => value instanceof Object && !NOT_TABLES.includes(name))
     .map(([name]) => name);
   const measured = Object.values(CASES).flatMap(one => one.tables);

@@ -1,5 +1,5 @@
 /** Compares the indexes of a queue's tenants with a search of all items. */
-import type { ReadonlyState } from "../../../src/state/index.js";
+import type { ObservedState } from "../../../src/state/index.js";
 import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
 import type { Tenant } from "../../../src/state/work-queue/tenants/tenant.js";
 import type { WorkQueue } from "../../../src/state/work-queue/work-queue.js";
@@ -27,7 +27,12 @@ function claimableOf({ tenancy }: WorkQueue, { record }: Tenant, own: readonly Q
   return Math.max(0, Math.min(inState(own, "ready"), slots, (rateLimit || Infinity) - counted));
 }
 
-function wrongTenant(queue: WorkQueue, tenant: Tenant, own: readonly QueueItem[]): string | null {
+function wrongTenant(
+  queue: WorkQueue,
+  tenant: Tenant,
+  own: readonly QueueItem[],
+  waitingSinceMs: number | null,
+): string | null {
   const { name, exception, pause, recentClaims } = tenant.record;
   const hasSettings = exception !== null || pause !== null || recentClaims.length > 0;
   if (name !== "" && own.length === 0 && !hasSettings) return "is stored without a reason";
@@ -38,13 +43,13 @@ function wrongTenant(queue: WorkQueue, tenant: Tenant, own: readonly QueueItem[]
     return "is delayed by an item that is not delayed";
   const counts = Object.keys(tenant.counts).map(state => inState(own, state));
   const wanted = String([counts, own.length, claimableOf(queue, tenant, own), waitOf(own)]);
-  const { size, claimable, waitingSinceMs } = tenant;
+  const { size, claimable } = tenant;
   const found = String([Object.values(tenant.counts), size, claimable, waitingSinceMs]);
   return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
 }
 
 export function wrongTenants(
-  { workQueues }: ReadonlyState,
+  { observed, workQueues }: ObservedState,
   name: string,
   items: readonly QueueItem[],
 ): string | null {
@@ -57,7 +62,7 @@ export function wrongTenants(
   const numberOf = (item: QueueItem) => item.tenant || queue.number;
   for (const tenant of all) {
     const own = items.filter(item => numberOf(item) === tenant.record.number);
-    const problem = wrongTenant(queue, tenant, own);
+    const problem = wrongTenant(queue, tenant, own, observed.ofTenant(tenant).waitingSinceMs);
     if (problem !== null) return `tenant "${tenant.record.name}" ${problem}`;
   }
   if (claimable !== all.reduce((sum, one) => sum + one.claimable, 0))

@@ -4,7 +4,7 @@ import {
   type Affected,
   countLateItems,
   expectationOf,
-  type ReadonlyState,
+  type ObservedState,
   type Retries,
   retriesOf,
   retryingSinceMs,
@@ -27,7 +27,7 @@ interface Waits {
 }
 
 function waitsOf(
-  state: ReadonlyState,
+  state: ObservedState,
   { name, counts, waitingSinceMs }: WorkQueueView,
   tenants: TenantSummary | null,
 ): Waits {
@@ -53,7 +53,7 @@ function waitsOf(
  * worker explains the waits for a worker, but not the retries.
  */
 export function oldBacklog(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   hasStuckWorker: boolean,

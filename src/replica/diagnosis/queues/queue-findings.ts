@@ -6,8 +6,8 @@ import {
   deadItemsOf,
   expectationOf,
   filledAtMs,
+  type ObservedState,
   type QueueItem,
-  type ReadonlyState,
   type TenantSummary,
   viewGroup,
   type WorkQueueView,
@@ -34,7 +34,7 @@ function reasonText({ bytes }: Moment, { error, deaths }: QueueItem): string {
 }
 
 export function queueFindings(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   view: WorkQueueView,
   tenants: TenantSummary | null,
@@ -67,7 +67,7 @@ function largestText(moment: Moment, { largest }: TenantSummary): string {
 }
 
 function fullQueue(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   tenants: TenantSummary | null,
@@ -95,7 +95,7 @@ function fullQueue(
   };
 }
 
-function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView): Finding {
+function pausedQueue(state: ObservedState, moment: Moment, queue: WorkQueueView): Finding {
   const { counts, waitingSinceMs } = queue;
   const { atMs = 0, by = "", why = "" } = queue.pause ?? {};
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
@@ -128,7 +128,7 @@ function pausedQueue(state: ReadonlyState, moment: Moment, queue: WorkQueueView)
 }
 
 function blockedGroup(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   { first: item }: DeadItems,
@@ -157,7 +157,7 @@ function blockedGroup(
 }
 
 /** Describes the item that died last. */
-function lastDeathText(state: ReadonlyState, moment: Moment, { count, last }: DeadItems): string {
+function lastDeathText(state: ObservedState, moment: Moment, { count, last }: DeadItems): string {
   const { bytes, nowMs } = moment;
   const group = last.group === "" ? "" : ` of group "${shownText(bytes, last.group)}"`;
   const claims = outcomesText(moment, last.tenant ?? 0, "The tenant's", last.error);
@@ -167,7 +167,7 @@ function lastDeathText(state: ReadonlyState, moment: Moment, { count, last }: De
 }
 
 function blockedGroups(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   dead: DeadItems,
@@ -194,7 +194,7 @@ function blockedGroups(
 }
 
 function deadItems(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   dead: DeadItems,

@@ -7,7 +7,7 @@ import {
   type Affected,
   expectationOf,
   type NamedTenant,
-  type ReadonlyState,
+  type ObservedState,
   summarizeTenants,
   type TenantSummary,
   type WorkQueueView,
@@ -29,12 +29,12 @@ import { BRIEF_MS, RECENT_DEATH_MS } from "./times.js";
 /** Without a declared wait, a shorter wait for a limit is not worth a notice. */
 const LIMITED_NOTICE_MS = 10_000;
 
-const declaredWaitMs = (state: ReadonlyState, name: string): number =>
+const declaredWaitMs = (state: ObservedState, name: string): number =>
   expectationOf(state, "queue", name)?.waitMs ?? 0;
 
 /** Returns null if the queue has no tenants. `oldestClaims` holds start times, by tenant. */
 export function tenantsOf(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   name: string,
   oldestClaims?: ReadonlyMap<number, number>,
@@ -48,8 +48,11 @@ export function tenantsOf(
     lateBeforeMs: nowMs - lateMs,
     recentAfterMs: nowMs - RECENT_DEATH_MS,
     pausedBeforeMs: nowMs - (declaredMs || BRIEF_MS),
-    overdueMs({ counts, heldBy, changedMs, record: { number } }) {
+    overdueMs(tenant) {
+      const { counts, heldBy } = tenant;
       if (counts.claimed === 0) return 0;
+      const { number } = tenant.record;
+      const { changedMs } = state.observed.ofTenant(tenant);
       const claimedMs = heldBy === "maxClaimed" ? changedMs : (oldestClaims?.get(number) ?? nowMs);
       const stillMs = nowMs - Math.max(claimedMs, outcomesOf(moment, number)?.endedMs ?? 0);
       return stillMs > holdMs ? stillMs : 0;
@@ -72,7 +75,7 @@ export const asNewest = (tenant: NamedTenant | null): Pick<Finding, "newestTenan
   tenant?.name ? { newestTenant: tenant.name } : {};
 
 export function tenantFindings(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   { name, settings }: WorkQueueView,
   summary: TenantSummary,

@@ -3,8 +3,8 @@ import { formatDuration, plural } from "holdfast-protocol";
 import {
   expectationOf,
   lastWorkedMs,
+  type ObservedState,
   type QueueItem,
-  type ReadonlyState,
   type TenantSummary,
   usualOf,
   type WorkQueueView,
@@ -35,7 +35,7 @@ export interface Claims {
 
 /** `claims` is undefined if no item is claimed, or if a silent worker already explains a delay. */
 export function workerFindings(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   claims: Claims | undefined,
@@ -71,7 +71,7 @@ function noWorkerAdvice(moment: Moment, tenants: TenantSummary | null): string {
 }
 
 function withoutWorker(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   tenants: TenantSummary | null,
@@ -104,7 +104,7 @@ function withoutWorker(
 }
 
 function stuckWorker(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   { oldest, startsMs, oldestByTenant }: Claims,

@@ -1,6 +1,6 @@
 /** Describes the consumers of a budget, and how to make them smaller. */
 import { plural } from "holdfast-protocol";
-import { type ReadonlyState, viewWorkQueue } from "../../../state/index.js";
+import { type ObservedState, viewWorkQueue } from "../../../state/index.js";
 import { type Moment, quotedCommand, type Sees } from "../findings/finding.js";
 import { commandText, shownText } from "../findings/words.js";
 import type { Consumer, ConsumerKind } from "./consumers.js";
@@ -17,7 +17,7 @@ interface Texts {
     moment: Moment,
     name: string,
     consumer: Consumer,
-    state: ReadonlyState,
+    state: ObservedState,
   ) => string;
 }
 
@@ -39,7 +39,7 @@ function deleteKeys({ bytes }: Moment, _: string, { name, isPrefix, isMixed }: C
 }
 
 /** Offers `--all` last, because it also deletes the items that workers have yet to process. */
-function shrinkQueue(moment: Moment, name: string, queue: Consumer, state: ReadonlyState): string {
+function shrinkQueue(moment: Moment, name: string, queue: Consumer, state: ObservedState): string {
   const purge = (flag: string): string => quotedCommand(moment, "queue", "purge", name, flag);
   if (queue.isPrefix || queue.name === "")
     return `Start more workers, or delete dead items with ${purge("--dead")}, or all items with --all. Add --prefix for many queues.`;
@@ -133,7 +133,7 @@ export function consumerText({ bytes }: Moment, { kind, name, isPrefix, count }:
 
 /** Returns null if the budget's own advice applies. */
 export function consumerAdvice(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   consumer: Consumer,
 ): string | null {

@@ -1,5 +1,5 @@
 /** Findings about the budgets that all programs share. */
-import { type Budget, type BudgetName, type ReadonlyState, SINCE } from "../../../state/index.js";
+import { type Budget, type BudgetName, type ObservedState, SINCE } from "../../../state/index.js";
 import {
   type Finding,
   type FindingCode,
@@ -132,7 +132,7 @@ const percentOf = ({ used, limit }: Budget): number => Math.floor((100 * used) /
 export interface BudgetSources {
   readonly moment: Moment;
   readonly clusterId: string;
-  readonly state: ReadonlyState;
+  readonly state: ObservedState;
   /** The consumers as of the last survey. */
   readonly consumers: Consumers | undefined;
 }

@@ -3,7 +3,6 @@
  * leaves `#turns`, so a claim never looks at it.
  */
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
-import { limitedUntilMs } from "../rate.js";
 import type { Tenant } from "./tenant.js";
 
 export class QueueTenants {
@@ -16,10 +15,6 @@ export class QueueTenants {
   readonly #byNumber: ReadonlyMap<number, Tenant>;
   /** The turns of the tenants that have claimable items. */
   readonly #turns = new DeadlineHeap<number>();
-  /** For each tenant that waits for its rate limit, the end of that wait. */
-  readonly #throttled = new DeadlineHeap<number>();
-  /** For each tenant that waits although it is not held back, the start of that wait. */
-  readonly #waits = new DeadlineHeap<number>();
 
   constructor(shared: Tenant, byNumber: ReadonlyMap<number, Tenant>) {
     this.shared = shared;
@@ -41,36 +36,13 @@ export class QueueTenants {
     return this.#turns.size;
   }
 
-  /** The first time at which a rate limit allows a waiting tenant a claim, or Infinity. */
-  get throttledUntilMs(): number {
-    return this.#throttled.nextDeadline();
-  }
-
-  /** The start of the longest wait that no tenant's own limit explains, or null. */
-  get waitingSinceMs(): number | null {
-    return this.#waits.size === 0 ? null : this.#waits.nextDeadline();
-  }
-
   /** Must follow every change of a tenant's record, limits or items. */
-  update(tenant: Tenant, returnDelaysTenant: boolean, nowMs: number): void {
+  update(tenant: Tenant, returnDelaysTenant: boolean): void {
     this.claimable -= tenant.claimable;
-    tenant.update(returnDelaysTenant, nowMs);
-    const { claimable, heldBy, waitingSinceMs } = tenant;
-    const { number, turn } = tenant.record;
-    this.claimable += claimable;
-    place(this.#turns, number, claimable > 0 ? turn : null);
-    place(this.#throttled, number, heldBy === "rateLimit" ? limitedUntilMs(tenant) : null);
-    const waits = heldBy === null && waitingSinceMs !== null;
-    place(
-      this.#waits,
-      number,
-      waits ? Math.max(waitingSinceMs, tenant.limitedUntilMs(nowMs)) : null,
-    );
-  }
-}
+    tenant.update(returnDelaysTenant);
+    this.claimable += tenant.claimable;
 
-/** Null removes the id. */
-export function place(heap: DeadlineHeap<number>, id: number, key: number | null): void {
-  if (key === null) heap.delete(id);
-  else if (heap.deadlineOf(id) !== key) heap.set(id, key);
+    const { number, turn } = tenant.record;
+    this.#turns.setOrDelete(number, tenant.claimable > 0 ? turn : null);
+  }
 }

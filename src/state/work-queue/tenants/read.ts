@@ -1,8 +1,11 @@
 /** Lists the tenants of a work queue. Entries may be applied between two steps of a listing. */
+
 import { SURCHARGE } from "../../budget/surcharges.js";
 import { ByteBudget } from "../../byte-budget.js";
+import type { ObservedState } from "../../observed-state.js";
 import type { ReadonlyState } from "../../replicated-state.js";
 import { type ItemState, noItems } from "../item.js";
+import type { ObservedTenant } from "../observed/observed-tenant.js";
 import { limitedUntilMs } from "../rate.js";
 import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
@@ -37,18 +40,19 @@ export interface TenantList {
 
 export const NO_TENANTS: TenantList = { tenants: [], total: 0, more: false };
 
-const longestWaitOf = ({ waitingSinceMs, retryingSinceMs }: Tenant): number | null =>
+const longestWaitOf = ({ waitingSinceMs, retryingSinceMs }: ObservedTenant): number | null =>
   waitingSinceMs === null || retryingSinceMs === null
     ? (waitingSinceMs ?? retryingSinceMs)
     : Math.min(waitingSinceMs, retryingSinceMs);
 
-function viewOf(tenant: Tenant): TenantView {
-  const waitingSinceMs = longestWaitOf(tenant);
+function viewOf({ observed }: ObservedState, tenant: Tenant): TenantView {
+  const seen = observed.ofTenant(tenant);
+  const waitingSinceMs = longestWaitOf(seen);
   const { counts, claimable, heldBy, isFull, settings: limits } = tenant;
   const { name, number, exception, pause } = tenant.record;
   const heldUntilMs =
     heldBy === "returned"
-      ? tenant.delayedUntilMs
+      ? seen.delayedUntilMs
       : heldBy === "rateLimit"
         ? limitedUntilMs(tenant)
         : 0;
@@ -67,17 +71,17 @@ function viewOf(tenant: Tenant): TenantView {
 }
 
 /** Returns the items without a tenant, or null if there are none or the queue has no tenants. */
-export function viewSharedTenant({ workQueues }: ReadonlyState, name: string): TenantView | null {
-  const shared = workQueues.get(name)?.tenants?.shared;
-  return shared === undefined || shared.size === 0 ? null : viewOf(shared);
+export function viewSharedTenant(state: ObservedState, name: string): TenantView | null {
+  const shared = state.workQueues.get(name)?.tenants?.shared;
+  return shared === undefined || shared.size === 0 ? null : viewOf(state, shared);
 }
 
 /** A tenant that is not stored has no items and the default limits. */
-export function viewTenant(state: ReadonlyState, name: string, tenant: string): TenantView | null {
+export function viewTenant(state: ObservedState, name: string, tenant: string): TenantView | null {
   const queue = state.workQueues.get(name);
   if (!queue?.tenants) return null;
   const found = queue.tenants.byName.get(tenant);
-  if (found !== undefined) return viewOf(found);
+  if (found !== undefined) return viewOf(state, found);
   return {
     name: tenant,
     number: 0,
@@ -102,7 +106,7 @@ export function idleTenantCharge(state: ReadonlyState, record: TenantRecord): nu
 
 /** Returns the first `count` names after `after`. The shared tenant's name is never after it. */
 function namesAfter(
-  state: ReadonlyState,
+  state: ObservedState,
   queue: WorkQueue,
   after: string,
   count: number,
@@ -123,7 +127,11 @@ const worstFirst = (a: Ranked, b: Ranked): number =>
   a.sinceMs - b.sinceMs || b.size - a.size || (a.name < b.name ? -1 : 1);
 
 /** Keeps at most twice `count` tenants in memory. */
-function* worstNames(queue: WorkQueue, count: number): Generator<void, string[], undefined> {
+function* worstNames(
+  { observed }: ObservedState,
+  queue: WorkQueue,
+  count: number,
+): Generator<void, string[], undefined> {
   const all = queue.tenants?.byName ?? new Map<string, Tenant>();
   let kept: Ranked[] = [];
   let cutoff: Ranked | undefined;
@@ -131,7 +139,11 @@ function* worstNames(queue: WorkQueue, count: number): Generator<void, string[],
   let left = all.size;
   for (const [name, tenant] of all) {
     if (left-- === 0) break;
-    const ranked = { name, sinceMs: longestWaitOf(tenant) ?? Number.MAX_VALUE, size: tenant.size };
+    const ranked = {
+      name,
+      sinceMs: longestWaitOf(observed.ofTenant(tenant)) ?? Number.MAX_VALUE,
+      size: tenant.size,
+    };
     if (left % TENANTS_PER_STEP === TENANTS_PER_STEP - 1) yield;
     if (cutoff !== undefined && worstFirst(ranked, cutoff) > 0) continue;
     if (kept.push(ranked) < 2 * count) continue;
@@ -144,7 +156,7 @@ function* worstNames(queue: WorkQueue, count: number): Generator<void, string[],
 
 /** Lists tenants in order of name after `after`, or without `after` the longest wait first. */
 export function* listTenants(
-  state: ReadonlyState,
+  state: ObservedState,
   name: string,
   limit: number,
   after?: string,
@@ -154,7 +166,7 @@ export function* listTenants(
   const { byName } = queue.tenants;
   const names =
     after === undefined
-      ? yield* worstNames(queue, limit + 1)
+      ? yield* worstNames(state, queue, limit + 1)
       : namesAfter(state, queue, after, limit + 1);
   const budget = new ByteBudget(state.limits.maxRangeBytes);
   const tenants: TenantView[] = [];
@@ -164,7 +176,7 @@ export function* listTenants(
     const bytes = VIEW_BYTES + one.length + (tenant.record.pause?.why.length ?? 0);
     if (tenants.length === limit || !budget.take(bytes))
       return { tenants, total: byName.size, more: true };
-    tenants.push(viewOf(tenant));
+    tenants.push(viewOf(state, tenant));
   }
   const more = after === undefined && byName.size > tenants.length;
   return { tenants, total: byName.size, more };

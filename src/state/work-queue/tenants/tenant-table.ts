@@ -2,17 +2,18 @@
  * The tenants of all work queues. A tenant exists while it has items, an exception, a pause or
  * claims that count against its rate, so the tenants of a queue never need to be registered.
  */
+
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
 import { SURCHARGE } from "../../budget/surcharges.js";
 import type { Labels } from "../../command/command.js";
 import { KeyMap } from "../../kv/key-map.js";
 import { ClaimOrder } from "../claim-order.js";
 import { type QueueItem, stateOf } from "../item.js";
+import type { QueueObserver } from "../observer.js";
 import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
-import { awaitsRetry, type RetryWaits, type Waits, waitingSinceMs } from "../waits.js";
 import { pauseBytes, type WorkQueue } from "../work-queue.js";
 import { limitsOf, NO_LIMITS, type Tenancy } from "./limits.js";
-import { place, QueueTenants } from "./queue-tenants.js";
+import { QueueTenants } from "./queue-tenants.js";
 import { SHARED, Tenant, type TenantRecord } from "./tenant.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -36,8 +37,7 @@ export const tenantToJoin = (tenancy: Tenancy | null, labels: Labels | null | un
 
 /** The parts of `WorkQueues` that the table uses. */
 interface Owner {
-  readonly waits: Waits;
-  readonly retryWaits: RetryWaits;
+  readonly observer: QueueObserver;
   next(): number;
   grow(queue: WorkQueue, bytes: number, surcharge: number): void;
   setTenancy(queue: WorkQueue, tenancy: Tenancy | null): void;
@@ -81,13 +81,12 @@ export class TenantTable {
   add(queue: WorkQueue, record: TenantRecord): Tenant {
     const { name, number } = record;
     const order = name === SHARED ? queue.order : new ClaimOrder();
-    const tenant = new Tenant(record, order, this.#nowMs());
+    const tenant = new Tenant(record, order);
+    this.#owner.observer.tenantAdded(tenant);
     if (queue.tenants === null) {
       queue.tenants = new QueueTenants(tenant, this.#byNumber);
       Object.assign(tenant.counts, queue.counts);
       tenant.size = queue.size;
-      tenant.waitingSinceMs = this.#owner.waits.earliestMs(number);
-      tenant.retryingSinceMs = this.#owner.retryWaits.earliestMs(number);
     } else {
       queue.tenants.byName.set(name, tenant);
     }
@@ -148,21 +147,11 @@ export class TenantTable {
     this.#closeIfUnused(queue, tenant);
   }
 
-  /** Follows the change of an item, after the indexes of waits. See `WorkQueues.put`. */
+  /** Follows the change of an item. See `WorkQueues.put`. */
   put(queue: WorkQueue, tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
-    const { waits, retryWaits } = this.#owner;
-    const { counts, record } = tenant;
     if (prev !== null) count(tenant, prev, -1);
     if (item !== null) count(tenant, item, 1);
-    const longestMs = tenant.waitingSinceMs;
-    const sinceMs = waitingSinceMs(item);
-    // The index is searched only if the longest wait may have ended.
-    if (counts.ready + counts.blocked === 0) tenant.waitingSinceMs = null;
-    else if (longestMs !== null && waitingSinceMs(prev) === longestMs)
-      tenant.waitingSinceMs = waits.earliestMs(record.number);
-    else if (sinceMs !== null) tenant.waitingSinceMs = Math.min(sinceMs, longestMs ?? sinceMs);
-    if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
-      tenant.retryingSinceMs = retryWaits.earliestMs(record.number);
+    this.#owner.observer.tenantItemChanged(tenant, prev, item);
     this.#update(queue, tenant);
     if (item === null) this.#closeIfUnused(queue, tenant);
   }
@@ -173,11 +162,13 @@ export class TenantTable {
   }
 
   #scheduleRate(tenant: Tenant): void {
-    place(this.ratesDue, tenant.record.number, rateDeadlineMs(tenant) || null);
+    this.ratesDue.setOrDelete(tenant.record.number, rateDeadlineMs(tenant) || null);
   }
 
-  #update({ tenants, tenancy }: WorkQueue, tenant: Tenant): void {
-    tenants?.update(tenant, tenancy?.returnDelaysTenant === true, this.#nowMs());
+  #update(queue: WorkQueue, tenant: Tenant): void {
+    const { heldBy, claimable } = tenant;
+    queue.tenants?.update(tenant, queue.tenancy?.returnDelaysTenant === true);
+    this.#owner.observer.tenantUpdated(queue, tenant, heldBy, claimable);
   }
 
   #closeIfUnused(queue: WorkQueue, tenant: Tenant): void {
@@ -206,11 +197,5 @@ export class TenantTable {
 function count(tenant: Tenant, item: QueueItem, by: 1 | -1): void {
   tenant.size += by;
   tenant.counts[stateOf(item)] += by;
-  if (item.blocks) tenant.blocking += by;
   if (item.delaysTenant) tenant.delaying += by;
-  if (by === -1) return;
-  tenant.lastPushMs = Math.max(tenant.lastPushMs, item.pushedMs);
-  if (item.dead) tenant.lastDeathMs = Math.max(tenant.lastDeathMs, item.sinceMs);
-  if (item.delaysTenant)
-    tenant.delayedUntilMs = Math.max(tenant.delaying > 1 ? tenant.delayedUntilMs : 0, item.dueMs);
 }

@@ -1,8 +1,8 @@
 /** Indexes dead items by the time of their death, so that reads can count them without a scan. */
 
-import { KeyMap } from "../kv/key-map.js";
-import { eightBytes } from "../kv/number-key.js";
-import type { QueueItem } from "./item.js";
+import { KeyMap } from "../../kv/key-map.js";
+import { eightBytes } from "../../kv/number-key.js";
+import type { QueueItem } from "../item.js";
 
 /** A summary of one or more dead items. */
 export interface DeadItems {

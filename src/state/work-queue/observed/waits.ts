@@ -2,8 +2,8 @@
  * Finds the longest wait in each work queue. The next item to be claimed is not always the item
  * with that wait, because groups take turns and a retried item goes first.
  */
-import { KeyMap } from "../kv/key-map.js";
-import { itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
+import { KeyMap } from "../../kv/key-map.js";
+import { itemKey, joinedMs, type QueueItem, stateOf } from "../item.js";
 
 /** Limits the work of a count. Each further start time counts as one item. */
 const MAX_SUMMED_STARTS = 1_000;

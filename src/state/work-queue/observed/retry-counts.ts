@@ -1,5 +1,5 @@
 /** Counts the items that are waiting for a retry, by the way in which their last claim ended. */
-import type { QueueItem } from "./item.js";
+import type { QueueItem } from "../item.js";
 import { awaitsRetry } from "./waits.js";
 
 export interface Retries {

@@ -1,5 +1,5 @@
 /** Reads how many items and groups a queue's problems affect. No read scans the items. */
-import type { ReadonlyState } from "../replicated-state.js";
+import type { ObservedState } from "../../observed-state.js";
 import { NO_RETRIES, type Retries } from "./retry-counts.js";
 import type { WaitCount } from "./waits.js";
 
@@ -7,31 +7,34 @@ export type { Retries, WaitCount };
 
 /** Counts the items whose wait for a worker, for their group or for retries began before a time. */
 export function countLateItems(
-  { workQueues }: ReadonlyState,
+  { observed, workQueues }: ObservedState,
   name: string,
   beforeMs: number,
 ): WaitCount {
   const queue = workQueues.get(name);
   if (queue === undefined) return { count: 0, isExact: true };
-  const waiting = workQueues.waits.countBefore(queue.number, beforeMs);
-  const retried = workQueues.retryWaits.countBefore(queue.number, beforeMs);
+  const waiting = observed.waits.countBefore(queue.number, beforeMs);
+  const retried = observed.retryWaits.countBefore(queue.number, beforeMs);
   return { count: waiting.count + retried.count, isExact: waiting.isExact && retried.isExact };
 }
 
-export function retriesOf({ workQueues }: ReadonlyState, name: string): Readonly<Retries> {
+export function retriesOf(
+  { observed, workQueues }: ObservedState,
+  name: string,
+): Readonly<Retries> {
   const queue = workQueues.get(name);
-  return queue === undefined ? NO_RETRIES : workQueues.retryCounts.ofQueue(queue.number);
+  return queue === undefined ? NO_RETRIES : observed.retryCounts.ofQueue(queue.number);
 }
 
 /** Counts the groups of the dead items that block nothing, and the items that died after a time. */
 export function countDeaths(
-  { workQueues }: ReadonlyState,
+  { observed, workQueues }: ObservedState,
   name: string,
   afterMs: number,
 ): { readonly groups: number; readonly recent: number } {
   const queue = workQueues.get(name);
   if (queue === undefined) return { groups: 0, recent: 0 };
-  const { deaths } = workQueues;
+  const { deaths } = observed;
   return {
     groups: deaths.countGroups(queue.number),
     recent: deaths.countAfter(queue.number, afterMs),

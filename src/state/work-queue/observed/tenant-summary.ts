@@ -2,10 +2,12 @@
  * Sorts the tenants of a queue by what keeps their items waiting, for the diagnosis. The summary
  * reads a few fields of each tenant and no items. Entries may be applied between two steps.
  */
-import type { ReadonlyState } from "../../replicated-state.js";
+
+import type { ObservedState } from "../../observed-state.js";
+import type { TenantLimits } from "../tenants/limits.js";
+import { type Hold, SHARED, type Tenant } from "../tenants/tenant.js";
 import type { QueuePause } from "../work-queue.js";
-import type { TenantLimits } from "./limits.js";
-import { type Hold, SHARED, type Tenant } from "./tenant.js";
+import type { ObservedTenant } from "./observed-tenant.js";
 
 /** A limit is lifted for a moment before every claim, so it explains a wait for this much longer. */
 const RECENT_HOLD_MS = 30_000;
@@ -125,7 +127,7 @@ const isLimiting = ({ maxClaimed, maxItems, rateLimit }: TenantLimits = {}): boo
 
 /** Returns null if the queue has no tenants. */
 export function* summarizeTenants(
-  state: ReadonlyState,
+  state: ObservedState,
   name: string,
   criteria: SummaryCriteria,
 ): Generator<void, TenantSummary | null, undefined> {
@@ -140,7 +142,8 @@ export function* summarizeTenants(
   let left = tenants.byName.size;
   for (const tenant of tenants.byName.values()) {
     if (left-- === 0) break;
-    const { counts, blocking, lastDeathMs, lastPushMs, waitingSinceMs, record, size } = tenant;
+    const { counts, record, size } = tenant;
+    const { blocking, lastDeathMs, lastPushMs, waitingSinceMs } = state.observed.ofTenant(tenant);
     addWaits(state, summary, tenant, criteria);
     if (tenant.isFull)
       summary.full.add(
@@ -164,8 +167,8 @@ export function* summarizeTenants(
  * Between two delays, a tenant's claims briefly reach its other limits. Those limits do not explain
  * its wait, unless the claims stop finishing or the rate's window is longer than the delay.
  */
-function limitOf(tenant: Tenant, criteria: SummaryCriteria): Hold | null {
-  const limit = tenant.lastLimit(criteria.nowMs);
+function limitOf(tenant: Tenant, seen: ObservedTenant, criteria: SummaryCriteria): Hold | null {
+  const limit = seen.lastLimit(tenant, criteria.nowMs);
   if (limit !== "maxClaimed" && limit !== "rateLimit") return limit;
   const leastMs = limit === "rateLimit" ? (tenant.settings.rateWindowMs ?? 1) : 1;
   const isDelayed = criteria.lastDelayMs(tenant) >= leastMs && criteria.overdueMs(tenant) === 0;
@@ -178,12 +181,11 @@ const isStalled = (tenant: Tenant, criteria: SummaryCriteria): boolean =>
 function addLimited(
   { limited, stalled }: TenantSummary,
   tenant: Tenant,
-  waitingMs: number,
+  sinceMs: number,
   limit: Hold | null,
   criteria: SummaryCriteria,
 ): void {
   if (limit !== "maxClaimed" && limit !== "rateLimit") return;
-  const sinceMs = Math.max(waitingMs, tenant.netWaitSinceMs);
   // The limit may have been lifted since.
   if (tenant.settings[limit] === undefined || sinceMs >= criteria.lateBeforeMs) return;
   limited.add(tenant, sinceMs, limit);
@@ -196,15 +198,16 @@ function addLimited(
 }
 
 function addWaits(
-  { workQueues }: ReadonlyState,
+  { observed }: ObservedState,
   summary: TenantSummary,
   tenant: Tenant,
   criteria: SummaryCriteria,
 ): void {
   const { nowMs, lateBeforeMs, pausedBeforeMs } = criteria;
   const { heldBy, record } = tenant;
-  const waitingMs = tenant.waitingSinceMs ?? nowMs;
-  if (tenant.waitingSinceMs !== null) {
+  const seen = observed.ofTenant(tenant);
+  const waitingMs = seen.waitingSinceMs ?? nowMs;
+  if (seen.waitingSinceMs !== null) {
     summary.waiting.add(tenant, waitingMs);
     if (heldBy === null || heldBy === "maxClaimed") summary.served.add(tenant, waitingMs);
   }
@@ -214,11 +217,11 @@ function addWaits(
     if (heldMs <= pausedBeforeMs) summary.longPaused.add(tenant, heldMs);
     return;
   }
-  const retryingMs = tenant.retryingSinceMs ?? nowMs;
+  const retryingMs = seen.retryingSinceMs ?? nowMs;
   const sinceMs = Math.min(waitingMs, retryingMs);
   if (sinceMs >= lateBeforeMs) return;
-  const limit = limitOf(tenant, criteria);
-  const limitedMs = tenant.limitedUntilMs(nowMs);
+  const limit = limitOf(tenant, seen, criteria);
+  const limitedMs = seen.limitedUntilMs(tenant, nowMs);
   const slowMs = Math.max(waitingMs, limitedMs);
   // A rate or `maxClaimed` does not explain why an item keeps failing.
   const retriedMs = limit === "returned" ? Math.max(retryingMs, limitedMs) : retryingMs;
@@ -228,18 +231,19 @@ function addWaits(
   const isHeld = slowMs >= lateBeforeMs && nowMs - limitedMs <= RECENT_HOLD_MS;
   if (lateMs >= lateBeforeMs) {
     if (isHeld && limit === "returned") summary.delayed.add(tenant, sinceMs);
-    else if (isHeld) addLimited(summary, tenant, sinceMs, limit, criteria);
+    else if (isHeld)
+      addLimited(summary, tenant, Math.max(sinceMs, seen.netWaitSinceMs), limit, criteria);
     return;
   }
   // Late retries come and go during an outage, and must not resolve the finding about the limit.
   if (isHeld && isStalled(tenant, criteria))
-    addLimited(summary, tenant, waitingMs, limit, criteria);
+    addLimited(summary, tenant, Math.max(waitingMs, seen.netWaitSinceMs), limit, criteria);
   const { late, lateItems } = summary;
   late.add(tenant, sinceMs, null, lateMs);
   const counts =
     late.tenants > MAX_COUNTED_TENANTS
       ? [{ count: 1, isExact: false }]
-      : [workQueues.waits, workQueues.retryWaits].map(all =>
+      : [observed.waits, observed.retryWaits].map(all =>
           all.countBefore(record.number, lateBeforeMs),
         );
   for (const { count, isExact } of counts) {
