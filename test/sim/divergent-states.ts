@@ -7,7 +7,7 @@ import { gunzipSync } from "node:zlib";
 import { DecodeError, Reader } from "../../src/base/codec.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import { SILENT, SINCE, STATE_LIMITS, StateMachine } from "../../src/state/index.js";
-import type { ReplicatedState } from "../../src/state/replicated-state.js";
+import type { MachineState } from "../../src/state/observed-state.js";
 import { ITEM } from "../../src/state/snapshot/format.js";
 import { bytesOf, load } from "./disaster/backup.js";
 
@@ -27,7 +27,7 @@ const RELEASES = new URL("../compat/releases/", import.meta.url);
 const SNAPSHOT_EVERY = 20;
 
 /** Fills the tables that the recorded logs leave empty. A new table needs a line here. */
-function fillRareTables(state: ReplicatedState): void {
+function fillRareTables(state: MachineState): void {
   state.skipped = ["70.2.5f3a9c01"];
   state.clearings.push({ directory: "d/", from: "d/a", revision: 1, isExpired: false });
   state.outputs.droppedToken = 7;
@@ -36,8 +36,8 @@ function fillRareTables(state: ReplicatedState): void {
   state.outputs.set({ job: "job", kept, droppedDone: 0, droppedFailed: 0 });
   state.upgrade(SINCE.tenants);
   const queue = state.workQueues.open("tenants");
-  const tenancy = { label: "customer", isOn: true, returnDelaysTenant: false, defaults: {} };
-  state.workQueues.setTenancy(queue, tenancy);
+  const tenantConfig = { label: "customer", isOn: true, returnDelaysTenant: false, defaults: {} };
+  state.workQueues.setTenantConfig(queue, tenantConfig);
   state.workQueues.tenants.open(queue, "");
 }
 
@@ -55,7 +55,7 @@ function* snapshots(): Generator<Uint8Array> {
       const isDue = machine.appliedIndex % SNAPSHOT_EVERY === 0;
       if (isDue || machine.awaitsJump) yield bytesOf(machine.snapshot());
     }
-    fillRareTables(machine.state as ReplicatedState);
+    fillRareTables(machine.state as MachineState);
     yield bytesOf(machine.snapshot());
   }
 }

@@ -16,7 +16,7 @@ test.each([
   const items = Array.from({ length: COUNT }, (_, at) => {
     const [id, rank] = [at + 1, rankOf(at + 1)];
     const group = id % 100 === 0 ? "short" : "long";
-    return { id, group, place: rank, rank: rank, token: 0, dueMs: 0, atMs: 0 } as QueueItem;
+    return { id, group, groupPosition: rank, rank: rank, token: 0, dueMs: 0, atMs: 0 } as QueueItem;
   });
   const queue = new WorkQueue({} as never);
   const loader = new IndexLoader({ item: (_: unknown, id: number) => items[id - 1] } as never);

@@ -6,7 +6,7 @@ import { RetryCounts } from "../../src/state/work-queue/observed/retry-counts.js
 import { RetryWaits } from "../../src/state/work-queue/observed/waits.js";
 
 const PHASES = {
-  pushedWithDelay: { place: 0, rank: 0, dueMs: 1 },
+  pushedWithDelay: { groupPosition: 0, rank: 0, dueMs: 1 },
   ready: {},
   claimed: { token: 1, dueMs: 1 },
   retrying: { dueMs: 1 },
@@ -16,7 +16,16 @@ const PHASES = {
 type Phase = keyof typeof PHASES;
 
 function itemIn(phase: Phase, id: number, sinceMs: number): QueueItem | null {
-  const ready = { id, sinceMs, place: id, rank: id, token: 0, dueMs: 0, atMs: 0, dead: false };
+  const ready = {
+    id,
+    sinceMs,
+    groupPosition: id,
+    rank: id,
+    token: 0,
+    dueMs: 0,
+    atMs: 0,
+    dead: false,
+  };
   return PHASES[phase] && ({ ...ready, ...PHASES[phase] } as QueueItem);
 }
 

@@ -323,7 +323,7 @@ describe.each([
     q.ack("a1 a2 a3 a4 a5 b1");
     expect(q.claim()).toBe("a6");
     q.ack("a6");
-    expect(q.state.workQueues.get(name)).toMatchObject({ tenancy: null, tenants: null });
+    expect(q.state.workQueues.get(name)).toMatchObject({ tenantConfig: null, tenants: null });
     q.ack("a7");
     expect(q.state.workQueues.get(name)).toBeUndefined();
   });

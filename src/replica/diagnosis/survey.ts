@@ -387,7 +387,7 @@ export function* findingsOfQueue(
   claims: Claims | undefined,
 ): Generator<void, Finding[], undefined> {
   const tenants =
-    listed.tenancy &&
+    listed.tenantConfig &&
     (yield* tenantsOf(machine().state, moment, listed.name, claims?.oldestByTenant));
   const { state } = machine();
   const queue = tenants === null ? listed : viewWorkQueue(state, listed.name);

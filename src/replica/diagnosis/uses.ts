@@ -134,11 +134,11 @@ export function queueUse(
 ): Use | null {
   const expected = expectationOf(state, "queue", queue.name);
   const usual = usualOf(state, "claim", queue.name);
-  const { counts, waitingSinceMs, settings, tenancy } = queue;
+  const { counts, waitingSinceMs, settings, tenantConfig } = queue;
   const { ready, blocked, delayed, claimed, dead } = counts;
   const all = ready + blocked + delayed + claimed + dead;
   const isKnown =
-    (workers ?? expected ?? usual) !== undefined || settings.paused || tenancy !== null;
+    (workers ?? expected ?? usual) !== undefined || settings.paused || tenantConfig !== null;
   if (all === 0 && !isKnown) return null;
   const parts = Object.entries({ ready, claimed, blocked, delayed, dead }).filter(([, n]) => n > 0);
   const states = parts.map(([state, n]) => `${n} ${state}`).join(", ");
@@ -146,7 +146,7 @@ export function queueUse(
   const oldest =
     waitingSinceMs === null
       ? ""
-      : `; the longest wait${tenancy === null ? "" : " that no tenant's limit explains"} is ${formatDuration(moment.nowMs - waitingSinceMs)}`;
+      : `; the longest wait${tenantConfig === null ? "" : " that no tenant's limit explains"} is ${formatDuration(moment.nowMs - waitingSinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
   const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}${attemptsText(moment, queue)}`;
   return { kind: "queue", state: text, ...normOf(expected, usual) };

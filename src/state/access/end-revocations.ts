@@ -18,7 +18,7 @@ import { leaveForbiddenSets } from "../partition/leave.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Steps } from "../steps.js";
 import { WORK } from "../work.js";
-import { announce, fail, tellEnded } from "../work-queue/changes.js";
+import { announce, fail, reportLostClaim } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
 import { missingPermission } from "./held-permissions.js";
 import { HELD_FOR_MS, REVOKED_BY, type Revocation } from "./revocations.js";
@@ -141,7 +141,7 @@ function checkClaims(state: ReplicatedState, lease: string): void {
     const queue = workQueues.ofItem(item);
     if (missingPermission(state, lease, NEED.work, [queue.name]) === null) continue;
     applying.spend(WORK.endedKey);
-    tellEnded(state, queue, item, "denied");
+    reportLostClaim(state, queue, item, "denied");
     fail(state, queue, item, { outcome: "return" });
     announce(state, queue);
     endClaimLease(state, lease);

@@ -40,7 +40,7 @@ export const SURCHARGE = {
 
 /** An error or a note keeps this many bytes even if the state is full. */
 export const SHORT_TEXT_BYTES = 64;
-/** The size of `QueueItem.next`. */
+/** The size of `QueueItem.nextIsolated`. */
 const ITEM_KEY_BYTES = 16;
 
 /** The part of a request's surcharge that its options use up, so that a grant adds nothing. */
@@ -59,12 +59,12 @@ export function requestSurcharge({ name, mode, actor, labels, extra }: LockReque
 }
 
 /** An item's size plus its surcharge changes only with its numbers, or with a long error. */
-export function itemSurcharge({ group, error, next }: QueueItem): number {
+export function itemSurcharge({ group, error, nextIsolated }: QueueItem): number {
   return (
     SURCHARGE.item +
     (group === "" ? 0 : SURCHARGE.group + group.length) +
     Math.max(0, SHORT_TEXT_BYTES - error.length) +
-    (ITEM_KEY_BYTES - next.length)
+    (ITEM_KEY_BYTES - nextIsolated.length)
   );
 }
 

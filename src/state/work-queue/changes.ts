@@ -8,7 +8,7 @@ import { recordClaim } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
 import type { AttemptEnd, ClaimEnd, ClaimOutcome, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { type Ended, tryApart, tryNext, waitingFor } from "./apart.js";
+import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
 import { inTenant, isInGroup, type QueueItem, stateOf } from "./item.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -21,7 +21,7 @@ export interface Failed {
   readonly delayMs?: number;
   readonly error?: string;
   /** Whether the item's worker died. */
-  readonly isDeath?: boolean;
+  readonly isCrash?: boolean;
   /** Why the claim ended without an outcome from its worker. It is only reported. */
   readonly lost?: "expired" | "crashed";
 }
@@ -69,7 +69,7 @@ function reportTenantClaim(
 }
 
 /** Notifies a worker that it has lost its item, although the worker's lease is still live. */
-export function tellEnded(
+export function reportLostClaim(
   { applying }: ReplicatedState,
   { name: queue }: WorkQueue,
   { token, lease }: QueueItem,
@@ -79,7 +79,7 @@ export function tellEnded(
 }
 
 /** Adds an item at the end of its group. `prev` has the same meaning as in `WorkQueues.put`. */
-export function enter(
+export function enqueue(
   { workQueues }: ReplicatedState,
   queue: WorkQueue,
   prev: QueueItem | null,
@@ -123,18 +123,18 @@ export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  { outcome, delayMs, error: given, isDeath = false, lost }: Failed,
+  { outcome, delayMs, error: given, isCrash = false, lost }: Failed,
 ): QueueItem {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
   workQueues.observer.attemptEnded(queue);
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
-  const deaths = isDeath ? item.deaths + 1 : 0;
+  const crashes = isCrash ? item.crashes + 1 : 0;
   const error = errorWithinRoom(state, item, given ?? item.error);
-  const fresh = { token: 0, lease: "", dueMs: 0, isHeld: false, next: "" };
-  const free = { ...item, ...fresh, attempt, deaths, sinceMs: nowMs, error };
-  if (item.next !== "") tryNext(state, item);
+  const fresh = { token: 0, lease: "", dueMs: 0, isIsolated: false, nextIsolated: "" };
+  const free = { ...item, ...fresh, attempt, crashes, sinceMs: nowMs, error };
+  if (item.nextIsolated !== "") releaseNextIsolated(state, item);
   if (outcome === "dead" || (!isReturned && attempt >= settings.maxAttempts)) {
     const blocks = settings.blockOnDead && item.group !== "";
     const dead = { ...free, dead: true, blocks };
@@ -146,7 +146,7 @@ export function fail(
     return dead;
   }
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
-  const delaysTenant = isReturned && queue.tenancy?.returnDelaysTenant === true;
+  const delaysTenant = isReturned && queue.tenantConfig?.returnDelaysTenant === true;
   const waiting =
     waitMs === 0
       ? offerRetry(state, queue, item, free)
@@ -171,8 +171,14 @@ export function endDelay(
   why: "due" | "requeued",
 ): void {
   const { workQueues, clusterTimeMs: sinceMs } = state;
-  if (item.place === 0) {
-    enter(state, queue, item, { ...item, dueMs: 0, atMs: 0, sinceMs, place: workQueues.next() });
+  if (item.groupPosition === 0) {
+    enqueue(state, queue, item, {
+      ...item,
+      dueMs: 0,
+      atMs: 0,
+      sinceMs,
+      groupPosition: workQueues.next(),
+    });
   } else if (why === "due") {
     offerRetry(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
   } else {
@@ -202,7 +208,7 @@ export function remove(
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   reportAttempt(state, queue, item, why);
   if (why === "done") reportTenantClaim(state, item, "succeeded");
-  if (item.next !== "") tryNext(state, item);
+  if (item.nextIsolated !== "") releaseNextIsolated(state, item);
   freeDedupeKey(state, queue, item, why === "deleted");
   leaveGroup(state, queue, item);
 }
@@ -229,16 +235,16 @@ export function freeDedupeKey(
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;
   const touched = new Set<WorkQueue>();
-  const isDeath = state.applying.format >= SINCE.isolatedItems;
-  const ended: Ended[] = [];
+  const isCrash = state.applying.format >= SINCE.isolatedItems;
+  const ended: Crashed[] = [];
   for (const token of workQueues.tokensOf(lease)) {
     const item = workQueues.claimed(token);
     assert(item !== undefined, "a lease has only existing claims");
     const queue = workQueues.ofItem(item);
-    const waited = waitingFor(state, item);
-    ended.push({ item: fail(state, queue, item, { ...LOST, isDeath, lost: "crashed" }), waited });
+    const waited = isolatedBehind(state, item);
+    ended.push({ item: fail(state, queue, item, { ...LOST, isCrash, lost: "crashed" }), waited });
     touched.add(queue);
   }
-  if (isDeath) tryApart(state, ended);
+  if (isCrash) isolateCrashed(state, ended);
   for (const queue of touched) announce(state, queue);
 }

@@ -41,7 +41,7 @@ import type { QueueSettings } from "./settings.js";
 import { queueSettings } from "./settings-codec.js";
 import { pushedItems } from "./step-codec.js";
 
-function itemWork(
+function selectionWork(
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
   state: ReadonlyState,
 ): number {
@@ -157,7 +157,7 @@ export const QUEUE = {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.write),
-    work: itemWork,
+    work: selectionWork,
   }),
   /**
    * Deletes the items in `ids`. Without `ids`, deletes one batch of items, which contains only dead
@@ -168,7 +168,7 @@ export const QUEUE = {
     dedupReserve: false,
     imposesDeadline: false,
     permission: onName(NEED.write),
-    work: itemWork,
+    work: selectionWork,
   }),
   /** Deletes one batch of a queue's dedupe keys, and keeps its items. */
   "queue.dropKeys": command(51, SINCE.dropKeys, struct({ name: byteString }), {

@@ -3,7 +3,7 @@ import { assert } from "../../base/assert.js";
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { announce, endDelay, fail, LOST, tellEnded } from "./changes.js";
+import { announce, endDelay, fail, LOST, reportLostClaim } from "./changes.js";
 import { itemKey } from "./item.js";
 import { claimsInWindow } from "./rate.js";
 import type { WorkQueue } from "./work-queue.js";
@@ -44,7 +44,7 @@ export function fireDueItems(state: ReplicatedState): void {
     const queue = workQueues.ofItem(item);
     touched.add(queue);
     if (item.token > 0) {
-      tellEnded(state, queue, item, "overdue");
+      reportLostClaim(state, queue, item, "overdue");
       fail(state, queue, item, { ...LOST, lost: "expired" });
       endClaimLease(state, item.lease);
     } else {

@@ -9,7 +9,7 @@ import { enterGroup, type WorkQueues } from "./work-queues.js";
 /** A group is not sorted before the end of the snapshot unless it has this many items. */
 const LONG_GROUP = 64;
 
-const byPlace = (a: QueueItem, b: QueueItem): number => a.place - b.place;
+const byGroupPosition = (a: QueueItem, b: QueueItem): number => a.groupPosition - b.groupPosition;
 
 /** Whether a group has grown by about an eighth, which limits the work that the last sort has. */
 const isSortDue = (length: number): boolean =>
@@ -19,7 +19,7 @@ export class IndexLoader {
   readonly #queues: WorkQueues;
   /** The items of each group that has more than one item. */
   readonly #members = new Map<IdQueue, QueueItem[]>();
-  /** The groups whose items have not arrived in the order of their places. */
+  /** The groups whose items have not arrived in the order of their positions. */
   readonly #unsorted = new Map<IdQueue, QueueItem[]>();
 
   constructor(queues: WorkQueues) {
@@ -33,13 +33,14 @@ export class IndexLoader {
     const ids = queue.groups.get(item.group) as IdQueue;
     const members = this.#members.get(ids) ?? [this.#queues.item(queue, ids.first ?? 0) ?? item];
     this.#members.set(ids, members);
-    if (item.place < (members.at(-1) as QueueItem).place) this.#unsorted.set(ids, members);
+    if (item.groupPosition < (members.at(-1) as QueueItem).groupPosition)
+      this.#unsorted.set(ids, members);
     members.push(item);
-    if (isSortDue(members.length) && this.#unsorted.has(ids)) members.sort(byPlace);
+    if (isSortDue(members.length) && this.#unsorted.has(ids)) members.sort(byGroupPosition);
   }
 
   finish(): void {
     for (const [ids, members] of this.#unsorted)
-      ids.reorder(members.sort(byPlace).map(({ id }) => id));
+      ids.reorder(members.sort(byGroupPosition).map(({ id }) => id));
   }
 }

@@ -22,7 +22,7 @@ export interface QueueItem {
   readonly labels: Labels | null;
   readonly pushedMs: number;
   /** The item's position in its group, or 0 while its push is delayed. */
-  readonly place: number;
+  readonly groupPosition: number;
   /**
    * The item's position in the order of claims. The lowest rank is claimed first. The value is 0
    * until the item first becomes claimable.
@@ -53,11 +53,11 @@ export interface QueueItem {
   /** The sequence numbers that are bound to the item, so that every attempt receives them. */
   readonly numbers: readonly IssuedNumbers[];
   /** The number of consecutive workers that died while holding the item. */
-  readonly deaths: number;
-  /** Whether the item is waiting for its predecessor to finish. See `apart.ts`. */
-  readonly isHeld: boolean;
+  readonly crashes: number;
+  /** Whether the item is waiting for its predecessor to finish. See `isolation.ts`. */
+  readonly isIsolated: boolean;
   /** The key of the item that is waiting for this item to finish, or "". */
-  readonly next: string;
+  readonly nextIsolated: string;
   // Only the items of tenants have these fields, because the size of other items has no room.
   /** The number of the tenant that the item joined at its push. */
   readonly tenant?: number;
@@ -77,7 +77,7 @@ export function inTenant(item: QueueItem, tenant: number, delaysTenant = false):
     dedupeKey: item.dedupeKey,
     labels: item.labels,
     pushedMs: item.pushedMs,
-    place: item.place,
+    groupPosition: item.groupPosition,
     rank: item.rank,
     retryRank: item.retryRank,
     attempt: item.attempt,
@@ -90,9 +90,9 @@ export function inTenant(item: QueueItem, tenant: number, delaysTenant = false):
     sinceMs: item.sinceMs,
     error: item.error,
     numbers: item.numbers,
-    deaths: item.deaths,
-    isHeld: item.isHeld,
-    next: item.next,
+    crashes: item.crashes,
+    isIsolated: item.isIsolated,
+    nextIsolated: item.nextIsolated,
     tenant,
     delaysTenant,
   } satisfies Required<QueueItem>;
@@ -114,9 +114,14 @@ const LABEL_BYTES = 80;
 
 /** The size of an item without its surcharge (`budget/surcharges.ts`). */
 export function itemBytes(item: QueueItem): number {
-  const { value, group, dedupeKey, error, numbers, next, labels } = item;
+  const { value, group, dedupeKey, error, numbers, nextIsolated, labels } = item;
   let bytes =
-    ITEM_BYTES + value.length + group.length + dedupeKey.length + error.length + next.length;
+    ITEM_BYTES +
+    value.length +
+    group.length +
+    dedupeKey.length +
+    error.length +
+    nextIsolated.length;
   for (const one of numbers) bytes += numbersBytes(one);
   if (labels === null) return bytes;
   for (const [name, text] of Object.entries(labels))
@@ -135,15 +140,15 @@ export function stateOf(item: QueueItem): ItemState {
 }
 
 /** Whether the item has a place in the order of a group. */
-export const isInGroup = ({ group, place, dead, blocks }: QueueItem): boolean =>
-  group !== "" && place > 0 && (!dead || blocks);
+export const isInGroup = ({ group, groupPosition, dead, blocks }: QueueItem): boolean =>
+  group !== "" && groupPosition > 0 && (!dead || blocks);
 
 /**
  * The cluster time at which the item joined its group. An item that joined after a delay or a
  * requeue records that time only while it is blocked, so the result can be too late.
  */
 export const joinedMs = (item: QueueItem): number =>
-  item.place === item.id ? item.pushedMs : item.sinceMs;
+  item.groupPosition === item.id ? item.pushedMs : item.sinceMs;
 
 /** The storage key of an item. The items of one queue are adjacent and sorted by id. */
 export function itemKey(queue: number, id: number): string {

@@ -17,7 +17,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import type { SequenceResult } from "../sequence/declarations.js";
 import { type ClaimedItems, SequencePlan } from "../sequence/plan.js";
 import type { IssuedNumbers } from "../sequence/sequences.js";
-import { announce, enter, remove, reportBacklog } from "./changes.js";
+import { announce, enqueue, remove, reportBacklog } from "./changes.js";
 import type { ItemAckedResult, PushedResult } from "./declarations.js";
 import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
@@ -138,7 +138,8 @@ export class QueuePlan implements ClaimedItems {
       const pushed = newItem(this.#state, item);
       this.#add("data", itemBytes(pushed), itemSurcharge(pushed));
       this.#add("data", workQueues.keyGrowth(dedupeKey), dedupeKeySurcharge(dedupeKey));
-      if (queue?.tenancy) this.#countInTenant(queue, tenantToJoin(queue.tenancy, item.labels), 1);
+      if (queue?.tenantConfig)
+        this.#countInTenant(queue, tenantToJoin(queue.tenantConfig, item.labels), 1);
       added++;
     }
     this.#sizes.set(name, (before ?? 0) + added);
@@ -285,7 +286,7 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     dedupeKey,
     labels: item.labels ?? null,
     pushedMs: clusterTimeMs,
-    place: 0,
+    groupPosition: 0,
     rank: 0,
     retryRank: 0,
     attempt: 0,
@@ -298,23 +299,23 @@ function newItem({ clusterTimeMs, wallTimeMs }: ReplicatedState, item: PushedIte
     sinceMs: clusterTimeMs,
     error: "",
     numbers: NO_NUMBERS,
-    deaths: 0,
-    isHeld: false,
-    next: "",
+    crashes: 0,
+    isIsolated: false,
+    nextIsolated: "",
   };
 }
 
 function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): number {
   const { workQueues, clusterTimeMs } = state;
-  const name = tenantToJoin(queue.tenancy, pushed.labels);
+  const name = tenantToJoin(queue.tenantConfig, pushed.labels);
   const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
   const id = workQueues.next();
   const item = inTenant({ ...newItem(state, pushed), queue: queue.number, id }, tenant);
   if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
-  else enter(state, queue, null, { ...item, place: id });
+  else enqueue(state, queue, null, { ...item, groupPosition: id });
   reportBacklog(state, queue, 1);
-  if (name === SHARED && queue.tenancy?.isOn === true) {
-    const { label } = queue.tenancy;
+  if (name === SHARED && queue.tenantConfig?.isOn === true) {
+    const { label } = queue.tenantConfig;
     state.applying.out.pushedUnlabelled?.({ queue: queue.number, label, labels: item.labels });
   }
   const { dedupeKey = "", dedupeMs = DEDUPE_MS } = pushed;

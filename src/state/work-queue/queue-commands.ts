@@ -11,7 +11,15 @@ import { txnSteps } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
 import { FREE_CHANGES, WORK } from "../work.js";
-import { announce, endDelay, enter, fail, remove, reportBacklog, tellEnded } from "./changes.js";
+import {
+  announce,
+  endDelay,
+  enqueue,
+  fail,
+  remove,
+  reportBacklog,
+  reportLostClaim,
+} from "./changes.js";
 import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { MAX_DELAY_MS, QueuePlan } from "./plan.js";
@@ -184,7 +192,7 @@ function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
  * Selects the items whose ids the command lists. Without ids, selects the first batch of items,
  * either from all items or only from dead items. `more` is true if items remain after the batch.
  */
-function chosen(
+function selectItems(
   { applying, workQueues }: ReplicatedState,
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
   only: "dead" | "delayed" | null,
@@ -226,7 +234,7 @@ export function applyQueueRequeue(
 ): CommandResult {
   const { workQueues, clusterTimeMs } = state;
   if (command.ids.length > MAX_CHANGES) return invalid("ids");
-  const { items, more } = chosen(
+  const { items, more } = selectItems(
     state,
     command,
     "dead",
@@ -247,14 +255,14 @@ export function applyQueueRequeue(
       dead: false,
       blocks: false,
       attempt: 0,
-      deaths: 0,
+      crashes: 0,
       sinceMs: clusterTimeMs,
     };
     if (item.blocks) {
       workQueues.put(queue, item, alive);
       queue.orderOf(item).ready.putBack(item.id, item.rank);
     } else {
-      enter(state, queue, item, { ...alive, rank: 0, place: workQueues.next() });
+      enqueue(state, queue, item, { ...alive, rank: 0, groupPosition: workQueues.next() });
     }
     reportBacklog(state, queue, 1);
   }
@@ -270,7 +278,7 @@ export function applyQueuePurge(
   const { workQueues } = state;
   if (command.ids.length > MAX_CHANGES) return invalid("ids");
   const only = command.onlyDead ? "dead" : command.onlyDelayed === true ? "delayed" : null;
-  const { items, more } = chosen(state, command, only);
+  const { items, more } = selectItems(state, command, only);
   if (items.length === 0 && command.ids.length > 0)
     return refuse("NO_SUCH_ITEM", { name: command.name });
   const full = spend(state, items.length);
@@ -280,7 +288,7 @@ export function applyQueuePurge(
     const item = workQueues.items.get(itemKey(number, id));
     if (item === undefined) continue;
     const queue = workQueues.ofItem(item);
-    if (item.token > 0) tellEnded(state, queue, item, "deleted");
+    if (item.token > 0) reportLostClaim(state, queue, item, "deleted");
     remove(state, queue, item, "deleted");
     if (item.lease !== "") endClaimLease(state, item.lease);
   }

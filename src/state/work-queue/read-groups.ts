@@ -56,7 +56,7 @@ function activeGroup(
   const head = workQueues.item(queue, ids.first ?? 0) as QueueItem;
   // If the first item no longer records when it joined, the second item gives the best estimate.
   let second: QueueItem | undefined;
-  if (head.place !== head.id && ids.size > 1)
+  if (head.groupPosition !== head.id && ids.size > 1)
     for (let at = 1; at <= MAX_STALE_IDS && second === undefined; at++)
       second = workQueues.item(queue, ids.at(at) ?? 0);
   const sinceMs = Math.min(joinedMs(head), joinedMs(second ?? head));

@@ -9,14 +9,14 @@ import type { DeadItems } from "./observed/deaths.js";
 import { awaitsRetry } from "./observed/waits.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
-import type { Tenancy } from "./tenants/limits.js";
+import type { TenantConfig } from "./tenants/limits.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
 export interface WorkQueueView {
   readonly name: string;
   readonly settings: QueueSettings;
   readonly pause: QueuePause | null;
-  readonly tenancy: Tenancy | null;
+  readonly tenantConfig: TenantConfig | null;
   readonly tenantCount: number;
   readonly counts: Readonly<Record<ItemState, number>>;
   /** The push time of the oldest item that is not dead, or null if there is no such item. */
@@ -60,7 +60,7 @@ export function viewWorkQueue(state: ObservedState, name: string): WorkQueueView
       name,
       settings: DEFAULT_SETTINGS,
       pause: null,
-      tenancy: null,
+      tenantConfig: null,
       tenantCount: 0,
       counts: noItems(),
       oldestMs: null,
@@ -69,12 +69,12 @@ export function viewWorkQueue(state: ObservedState, name: string): WorkQueueView
       groupCount: 0,
       rateLimitedUntilMs: 0,
     };
-  const { settings, pause, tenancy, tenants, counts } = queue;
+  const { settings, pause, tenantConfig, tenants, counts } = queue;
   return {
     name,
     settings,
     pause,
-    tenancy,
+    tenantConfig,
     tenantCount: tenants?.byName.size ?? 0,
     counts: { ...counts },
     oldestMs: oldestMs(state, queue),

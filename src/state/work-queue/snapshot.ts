@@ -11,7 +11,7 @@ import { IndexLoader } from "./index-loader.js";
 import { inTenant, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
-import { readTenant, tenancyRecord, writeTenant } from "./tenants/snapshot.js";
+import { readTenant, tenantConfigRecord, writeTenant } from "./tenants/snapshot.js";
 import { SHARED } from "./tenants/tenant.js";
 import { pauseRecord, type QueueRecord } from "./work-queue.js";
 import type { TakenKey } from "./work-queues.js";
@@ -38,8 +38,8 @@ function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void
     if (rateLimit !== undefined) rateRecord.write(into, { ...record, rateWindowMs });
   }
   if (format >= SINCE.alternatingRetries) into.boolean(record.tookRetry);
-  if (format >= SINCE.tenants) into.boolean(record.tenancy !== null);
-  if (record.tenancy !== null) tenancyRecord.write(into, record.tenancy);
+  if (format >= SINCE.tenants) into.boolean(record.tenantConfig !== null);
+  if (record.tenantConfig !== null) tenantConfigRecord.write(into, record.tenantConfig);
   const paused = pause !== null ? "explained" : settings.paused ? "plain" : "none";
   pauseKind.write(into, { paused });
   if (pause !== null) pauseRecord.write(into, pause);
@@ -59,11 +59,11 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   const { recentClaims, rateFreedMs } = rate ?? NO_RATE;
   const tookRetry = format >= SINCE.alternatingRetries && from.boolean("tookRetry");
   const hasTenants = format >= SINCE.tenants && from.boolean("hasTenants");
-  const tenancy = hasTenants ? read(tenancyRecord, from) : null;
+  const tenantConfig = hasTenants ? read(tenantConfigRecord, from) : null;
   const { paused } = read(pauseKind, from);
   settings.paused = paused !== "none";
   const pause = paused === "explained" ? read(pauseRecord, from) : null;
-  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, tenancy, pause };
+  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, tenantConfig, pause };
 }
 
 function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
@@ -74,7 +74,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.dedupeKey);
   if (format >= SINCE.itemLabels) labels.write(into, item.labels ?? undefined);
   into.count(item.pushedMs);
-  into.count(item.place);
+  into.count(item.groupPosition);
   into.count(item.rank);
   if (format >= SINCE.alternatingRetries) into.count(item.retryRank);
   into.count(item.attempt);
@@ -93,9 +93,9 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
     into.count(last);
   }
   if (format < SINCE.isolatedItems) return;
-  into.count(item.deaths);
-  into.boolean(item.isHeld);
-  into.string(item.next);
+  into.count(item.crashes);
+  into.boolean(item.isIsolated);
+  into.string(item.nextIsolated);
   if (format >= SINCE.tenants) into.count(item.tenant ?? 0);
   if (item.tenant !== undefined) into.boolean(item.delaysTenant === true);
 }
@@ -109,7 +109,7 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     dedupeKey: readText(from, "dedupeKey"),
     labels: format < SINCE.itemLabels ? null : (read(labels, from) ?? null),
     pushedMs: from.count("pushedMs"),
-    place: from.count("place"),
+    groupPosition: from.count("groupPosition"),
     rank: from.count("rank"),
     retryRank: format < SINCE.alternatingRetries ? 0 : from.count("retryRank"),
     attempt: from.count("attempt"),
@@ -122,9 +122,9 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     sinceMs: from.count("sinceMs"),
     error: readText(from, "error"),
     numbers: readNumbers(from),
-    deaths: format < SINCE.isolatedItems ? 0 : from.count("deaths"),
-    isHeld: format < SINCE.isolatedItems ? false : from.boolean("isHeld"),
-    next: format < SINCE.isolatedItems ? "" : readText(from, "next"),
+    crashes: format < SINCE.isolatedItems ? 0 : from.count("crashes"),
+    isIsolated: format < SINCE.isolatedItems ? false : from.boolean("isIsolated"),
+    nextIsolated: format < SINCE.isolatedItems ? "" : readText(from, "nextIsolated"),
   };
   const tenant = format < SINCE.tenants ? 0 : from.count("tenant");
   return inTenant(item, tenant, tenant > 0 && from.boolean("delaysTenant"));
@@ -176,7 +176,7 @@ export const WORK_QUEUES: Section = {
       [ITEM.tenant]: from => {
         const tenant = readTenant(from, read);
         const queue = workQueues.has(tenant) ? workQueues.ofItem(tenant) : undefined;
-        if (!queue?.tenancy || (tenant.name === SHARED) !== (queue.tenants === null))
+        if (!queue?.tenantConfig || (tenant.name === SHARED) !== (queue.tenants === null))
           throw from.error("tenant", "belongs to no queue with tenants");
         workQueues.tenants.add(queue, tenant);
       },

@@ -9,7 +9,7 @@ import { ClaimOrder } from "./claim-order.js";
 import { noItems, type QueueItem } from "./item.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
-import type { Tenancy } from "./tenants/limits.js";
+import type { TenantConfig } from "./tenants/limits.js";
 import type { QueueTenants } from "./tenants/queue-tenants.js";
 
 /** The immutable data that a snapshot stores for a queue, apart from its items. */
@@ -23,7 +23,7 @@ export interface QueueRecord extends Rated {
   readonly rateFreedMs: number;
   /** Whether the last claim took the retry of a group, so that another item is next. */
   readonly tookRetry: boolean;
-  readonly tenancy: Tenancy | null;
+  readonly tenantConfig: TenantConfig | null;
 }
 
 /**
@@ -104,9 +104,9 @@ export class WorkQueue {
   record: QueueRecord;
   /** The ready items that have no tenant. */
   readonly order = new ClaimOrder();
-  /** Null unless `tenancy` is set. `TenantTable` maintains the tenants. */
+  /** Null unless `tenantConfig` is set. `TenantTable` maintains the tenants. */
   tenants: QueueTenants | null = null;
-  /** The ids of each group's unfinished items, in order of `place`. */
+  /** The ids of each group's unfinished items, in order of `groupPosition`. */
   readonly groups = new Map<string, IdQueue>();
   readonly counts = noItems();
   size = 0;
@@ -134,8 +134,8 @@ export class WorkQueue {
   get pause(): QueuePause | null {
     return this.record.pause;
   }
-  get tenancy(): Tenancy | null {
-    return this.record.tenancy;
+  get tenantConfig(): TenantConfig | null {
+    return this.record.tenantConfig;
   }
 
   /** Returns the order to which the item belongs while it is ready. */

@@ -12,7 +12,7 @@ import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import type { QueueObserver } from "./observer.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
-import type { Tenancy } from "./tenants/limits.js";
+import type { TenantConfig } from "./tenants/limits.js";
 import { TenantTable } from "./tenants/tenant-table.js";
 import { IdQueue, pauseBytes, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
 
@@ -33,7 +33,7 @@ const QUEUE_BYTES = 400;
 const KEY_BYTES = 160;
 
 export class WorkQueues {
-  /** The source of queue numbers, item ids, places, ranks and claim tokens. It only increases. */
+  /** The source of queue numbers, item ids, positions, ranks and claim tokens. It only increases. */
   counter = 0;
   readonly records = new KeyMap<QueueRecord>();
   readonly items = new KeyMap<QueueItem>();
@@ -107,7 +107,7 @@ export class WorkQueues {
     const found = this.#byName.get(name);
     if (found !== undefined) return found;
     const number = this.next();
-    const unused = { pause: null, tookRetry: false, tenancy: null, ...NO_RATE };
+    const unused = { pause: null, tookRetry: false, tenantConfig: null, ...NO_RATE };
     return this.add({ name, number, settings: DEFAULT_SETTINGS, ...unused });
   }
 
@@ -145,8 +145,8 @@ export class WorkQueues {
   }
 
   /** The label's few bytes are covered by the size of the shared tenant. */
-  setTenancy(queue: WorkQueue, tenancy: Tenancy | null): void {
-    this.#replace(queue, { ...queue.record, tenancy });
+  setTenantConfig(queue: WorkQueue, tenantConfig: TenantConfig | null): void {
+    this.#replace(queue, { ...queue.record, tenantConfig });
   }
 
   #replace(queue: WorkQueue, record: QueueRecord): void {
@@ -162,7 +162,7 @@ export class WorkQueues {
   /** Deletes a queue that has no items, no dedupe keys, no tenants and default settings. */
   closeIfUnused(queue: WorkQueue): void {
     if (queue.size > 0 || queue.dedupeKeys > 0 || !isDefault(queue.settings)) return;
-    if (queue.tenancy !== null || !this.records.delete(queue.name)) return;
+    if (queue.tenantConfig !== null || !this.records.delete(queue.name)) return;
     this.#byName.delete(queue.name);
     this.#byNumber.delete(queue.number);
     this.grow(queue, -QUEUE_BYTES - queue.name.length, -SURCHARGE.queue);

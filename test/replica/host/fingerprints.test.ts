@@ -1,7 +1,7 @@
 /** When a member takes a fingerprint of its state, and what that may cost. */
 import { expect, test, vi } from "vitest";
 import type { ReplicaLimits } from "../../../src/replica/index.js";
-import type { ReplicatedState } from "../../../src/state/replicated-state.js";
+import type { MachineState } from "../../../src/state/observed-state.js";
 import { Cluster } from "../cluster.js";
 
 const PERIOD_MS = 1_000;
@@ -61,7 +61,7 @@ test("a larger state has a longer period, whose indexes a smaller state has too"
 
 test("data that the size of the state omits lengthens the period too", () => {
   const { internals, writeFor, recent } = started({ fingerprintPeriodBytes: 30_000 });
-  const { mutes } = internals(3).machine.state as ReplicatedState;
+  const { mutes } = internals(3).machine.state as MachineState;
   const why = VALUE.repeat(10);
   mutes.set("a", { subject: "lock", name: "a", code: "", untilWallMs: 2 ** 50, by: "", why });
   writeFor(8.6 * PERIOD_MS);

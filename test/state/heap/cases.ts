@@ -6,11 +6,11 @@ import type {
   QueueSettings,
   StateLimits,
 } from "../../../src/state/index.js";
-import type { ReplicatedState } from "../../../src/state/replicated-state.js";
+import type { MachineState } from "../../../src/state/observed-state.js";
 import type { World } from "./world.js";
 
 export interface Case {
-  readonly tables: readonly (keyof ReplicatedState)[];
+  readonly tables: readonly (keyof MachineState)[];
   readonly count?: number;
   /** Whether the objects grow without a check, so that the leader cannot lower the limit in time. */
   readonly grows?: boolean;

@@ -64,11 +64,11 @@ function wrongSummaries(
 ): string | null {
   // `wrongTenants` checks the waits of a queue with tenants.
   const view = viewWorkQueue(state, name);
-  const joined = items.filter(({ group, place }) => group !== "" && place > 0);
+  const joined = items.filter(({ group, groupPosition }) => group !== "" && groupPosition > 0);
   const count = (group: string, isDead: boolean): number =>
     joined.filter(item => item.group === group && item.dead === isDead).length;
   const wanted = JSON.stringify([
-    view.tenancy === null ? waitOf(items) : view.waitingSinceMs,
+    view.tenantConfig === null ? waitOf(items) : view.waitingSinceMs,
     items.filter(({ blocks }) => blocks).length,
     items.filter(({ dead, blocks }) => dead && !blocks).length,
     [...new Set(joined.map(({ group }) => group))]
@@ -98,10 +98,11 @@ function wrongItem(machine: StateMachine, item: QueueItem): string | null {
 /** Only the first of a group can be claimed. */
 function wrongGroups(items: readonly QueueItem[]): string | null {
   const inGroup = items.filter(
-    ({ group, place, dead, blocks }) => group !== "" && place > 0 && (!dead || blocks),
+    ({ group, groupPosition, dead, blocks }) =>
+      group !== "" && groupPosition > 0 && (!dead || blocks),
   );
   const seen = new Set<string>();
-  for (const item of inGroup.sort((a, b) => a.place - b.place)) {
+  for (const item of inGroup.sort((a, b) => a.groupPosition - b.groupPosition)) {
     const isFirst = !seen.has(item.group);
     seen.add(item.group);
     if ((stateOf(item) === "blocked") === isFirst) return `item ${item.id} is out of its turn`;

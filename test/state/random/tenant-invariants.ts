@@ -9,7 +9,9 @@ export function waitOf(items: readonly QueueItem[]): number | null {
   const waits = items
     .filter(item => stateOf(item) === "ready" || stateOf(item) === "blocked")
     .map(one =>
-      one.group !== "" && one.attempt === 0 && one.place === one.id ? one.pushedMs : one.sinceMs,
+      one.group !== "" && one.attempt === 0 && one.groupPosition === one.id
+        ? one.pushedMs
+        : one.sinceMs,
     );
   return waits.length === 0 ? null : Math.min(...waits);
 }
@@ -17,11 +19,11 @@ export function waitOf(items: readonly QueueItem[]): number | null {
 const inState = (items: readonly QueueItem[], state: string) =>
   items.filter(item => stateOf(item) === state).length;
 
-function claimableOf({ tenancy }: WorkQueue, { record }: Tenant, own: readonly QueueItem[]) {
+function claimableOf({ tenantConfig }: WorkQueue, { record }: Tenant, own: readonly QueueItem[]) {
   if (record.name === "") return inState(own, "ready");
-  const isDelayed = tenancy?.returnDelaysTenant && own.some(item => item.delaysTenant);
+  const isDelayed = tenantConfig?.returnDelaysTenant && own.some(item => item.delaysTenant);
   if (record.pause !== null || isDelayed) return 0;
-  const { maxClaimed, rateLimit } = { ...tenancy?.defaults, ...record.exception };
+  const { maxClaimed, rateLimit } = { ...tenantConfig?.defaults, ...record.exception };
   const counted = record.recentClaims.reduce((sum, { count }) => sum + count, 0);
   const slots = (maxClaimed || Infinity) - inState(own, "claimed");
   return Math.max(0, Math.min(inState(own, "ready"), slots, (rateLimit || Infinity) - counted));
@@ -36,8 +38,9 @@ function wrongTenant(
   const { name, exception, pause, recentClaims } = tenant.record;
   const hasSettings = exception !== null || pause !== null || recentClaims.length > 0;
   if (name !== "" && own.length === 0 && !hasSettings) return "is stored without a reason";
-  if (hasSettings && (name === "" || !queue.tenancy?.isOn)) return "has limits that cannot apply";
-  if (name !== "" && own.some(({ labels }) => labels?.[queue.tenancy?.label ?? ""] !== name))
+  if (hasSettings && (name === "" || !queue.tenantConfig?.isOn))
+    return "has limits that cannot apply";
+  if (name !== "" && own.some(({ labels }) => labels?.[queue.tenantConfig?.label ?? ""] !== name))
     return "contains an item of another tenant";
   if (own.some(item => item.delaysTenant && stateOf(item) !== "delayed"))
     return "is delayed by an item that is not delayed";
@@ -55,9 +58,9 @@ export function wrongTenants(
 ): string | null {
   const queue = workQueues.get(name);
   if (!queue?.tenants)
-    return queue?.tenancy || items.some(item => item.tenant) ? "has lost its tenants" : null;
+    return queue?.tenantConfig || items.some(item => item.tenant) ? "has lost its tenants" : null;
   const { shared, byName, claimable } = queue.tenants;
-  if (!queue.tenancy?.isOn && byName.size === 0) return "keeps tenants that are turned off";
+  if (!queue.tenantConfig?.isOn && byName.size === 0) return "keeps tenants that are turned off";
   const all = [shared, ...byName.values()];
   const numberOf = (item: QueueItem) => item.tenant || queue.number;
   for (const tenant of all) {

@@ -5,9 +5,9 @@ import { command, type Finding, type Moment, stated } from "../findings/finding.
 
 export function missingTenant(state: ReadonlyState, moment: Moment, name: string): Finding[] {
   const queue = state.workQueues.get(name);
-  if (queue?.tenancy?.isOn !== true) return [];
+  if (queue?.tenantConfig?.isOn !== true) return [];
   const { nowMs, tenantHints } = moment;
-  const found = tenantHints?.unlabelledOf(queue.number, queue.tenancy.label, nowMs);
+  const found = tenantHints?.unlabelledOf(queue.number, queue.tenantConfig.label, nowMs);
   if (!found) return [];
   const { label, count, firstMs, lastMs, names } = found;
   const others = names.length === 0 ? "no labels" : `labels that include ${names.join(", ")}`;

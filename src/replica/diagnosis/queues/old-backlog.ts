@@ -93,8 +93,8 @@ export function oldBacklog(
   const advice = setback
     ? [setback]
     : [...(isSlow ? [slowAdvice(moment, queue, tenants)] : []), ...retryAdvice(retries, isSlow)];
-  if (isSlow && queue.tenancy?.isOn && tenants?.late.worst?.name === "")
-    advice.unshift(`First check that every producer sets the label "${queue.tenancy.label}".`);
+  if (isSlow && queue.tenantConfig?.isOn && tenants?.late.worst?.name === "")
+    advice.unshift(`First check that every producer sets the label "${queue.tenantConfig.label}".`);
   if (isRetried && retries.returned > 0)
     advice.push("If such delays are normal, declare a longer wait with holdfast expect.");
   const listing = groupCount > 0 ? "groups" : isRetried ? "items" : "inspect";

@@ -22,13 +22,13 @@ const NO_ERROR =
   "The last failure recorded no error, so check the workers' logs for crashes and timeouts.";
 
 /** An item keeps its error through a crash, so that error belongs to an earlier attempt. */
-const lacksError = ({ error, deaths }: QueueItem): boolean => error === "" || deaths > 0;
+const lacksError = ({ error, crashes }: QueueItem): boolean => error === "" || crashes > 0;
 
 /** Completes a sentence about an item's failure. */
-function reasonText({ bytes }: Moment, { error, deaths }: QueueItem): string {
+function reasonText({ bytes }: Moment, { error, crashes }: QueueItem): string {
   const shown = error === "" ? "" : `: ${shownText(bytes, error)}`;
-  if (deaths === 0) return `${shown}.`;
-  const attempts = deaths === 1 ? "the last attempt" : `each of the last ${deaths} attempts`;
+  if (crashes === 0) return `${shown}.`;
+  const attempts = crashes === 1 ? "the last attempt" : `each of the last ${crashes} attempts`;
   const earlier = shown && ` An earlier attempt reported${shown}.`;
   return `. Its worker crashed or lost its lease in ${attempts}.${earlier}`;
 }
@@ -90,8 +90,8 @@ function fullQueue(
     ),
     sinceMs,
     waitingCount: queue.counts.ready + queue.counts.blocked,
-    advice: `Process or delete items, or raise the limit. Delayed and dead items count too.${queue.tenancy === null ? "" : " Give the tenants a maxItems, so that one tenant cannot fill the queue."}`,
-    ...command(moment, "queue", queue.tenancy === null ? "inspect" : "tenants", queue.name),
+    advice: `Process or delete items, or raise the limit. Delayed and dead items count too.${queue.tenantConfig === null ? "" : " Give the tenants a maxItems, so that one tenant cannot fill the queue."}`,
+    ...command(moment, "queue", queue.tenantConfig === null ? "inspect" : "tenants", queue.name),
   };
 }
 

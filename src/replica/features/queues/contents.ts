@@ -40,7 +40,7 @@ function* searchItems({
 }: PendingCall<"queue.items">): Generator<void, ResultOf<"queue.items"> | Refusal, undefined> {
   const { name, group, state: only, afterId = 0, limit = DEFAULT_ITEMS } = params;
   const { state } = core.machine;
-  const label = state.workQueues.get(name)?.tenancy?.label ?? "";
+  const label = state.workQueues.get(name)?.tenantConfig?.label ?? "";
   // An empty list would suggest that the tenant has no items, although labelled items may exist.
   if (params.tenant !== undefined && label === "") return NO_TENANT_LABEL;
   const tenant = params.tenant === undefined ? undefined : { label, name: params.tenant };
@@ -78,7 +78,7 @@ function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["
     ...(labels === null ? {} : { labels }),
     attempt,
     ...(error === "" ? {} : { error }),
-    ...(item.deaths === 0 ? {} : { crashes: item.deaths }),
+    ...(item.crashes === 0 ? {} : { crashes: item.crashes }),
     ...(owner === "" ? {} : { owner }),
     ageMs: Math.max(0, nowMs - item.pushedMs),
     sinceMs: Math.max(0, nowMs - item.sinceMs),

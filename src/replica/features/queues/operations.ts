@@ -240,7 +240,16 @@ export const list: Handler<"queue.list"> = (call, params) =>
 
 function viewOf(
   core: ReplicaCore,
-  { name, settings, pause, tenancy, tenantCount, counts, oldestMs, waitingSinceMs }: WorkQueueView,
+  {
+    name,
+    settings,
+    pause,
+    tenantConfig,
+    tenantCount,
+    counts,
+    oldestMs,
+    waitingSinceMs,
+  }: WorkQueueView,
   workers: WorkersByQueue | null = null,
 ): ResultOf<"queue.inspect"> {
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
@@ -250,7 +259,7 @@ function viewOf(
   return {
     name,
     settings,
-    ...tenantSettingsOf(tenancy),
+    ...tenantSettingsOf(tenantConfig),
     ...counts,
     claimable: claimableItems(core.machine.state, name),
     ...(tenantCount === 0 ? {} : { tenantCount }),

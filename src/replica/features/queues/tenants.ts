@@ -58,7 +58,7 @@ function* findTenants({
   const nowMs = core.clusterNowMs();
   const shared = viewSharedTenant(state, name);
   return {
-    ...tenantSettingsOf(state.workQueues.get(name)?.tenancy ?? null),
+    ...tenantSettingsOf(state.workQueues.get(name)?.tenantConfig ?? null),
     tenants: found.tenants.map(view => ({
       ...tenantView(view, nowMs),
       ...outcomesView(core.tenantHints.outcomesOf(view.number), nowMs),

@@ -131,10 +131,10 @@ export function* summarizeTenants(
   name: string,
   criteria: SummaryCriteria,
 ): Generator<void, TenantSummary | null, undefined> {
-  const { tenants, tenancy } = state.workQueues.get(name) ?? {};
+  const { tenants, tenantConfig } = state.workQueues.get(name) ?? {};
   if (!tenants) return null;
   const summary = emptySummary(criteria);
-  summary.hasLimits = isLimiting(tenancy?.defaults);
+  summary.hasLimits = isLimiting(tenantConfig?.defaults);
   summary.largest.size = tenants.shared.size;
   addWaits(state, summary, tenants.shared, criteria);
   summary.sharedWaiting = summary.waiting.waiting;

@@ -68,9 +68,9 @@ export class Waits extends WaitStarts {
   }
 }
 
-/** A delayed push has no place yet, so this excludes items that have never been claimed. */
+/** A delayed push has no position yet, so this excludes items that have never been claimed. */
 export const awaitsRetry = (item: QueueItem): boolean =>
-  item.place > 0 && stateOf(item) === "delayed";
+  item.groupPosition > 0 && stateOf(item) === "delayed";
 
 /**
  * The waits of items that have failed or were returned with a delay. Such a wait includes the

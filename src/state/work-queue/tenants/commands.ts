@@ -18,7 +18,7 @@ import {
   changedLimits,
   limitsOf,
   NO_LIMITS,
-  type Tenancy,
+  type TenantConfig,
   type TenantLimits,
   tenantSettingsOf,
 } from "./limits.js";
@@ -56,7 +56,7 @@ export function applyConfigureTenants(
   const refused = checkPlainName(state, command.name);
   if (refused !== null) return refused;
   const found = workQueues.get(command.name);
-  const before = found?.tenancy ?? null;
+  const before = found?.tenantConfig ?? null;
   const next = command.off === true ? turnedOff(before, command) : turnedOn(state, found, command);
   if (next === null) return { kind: "tenantsConfigured" };
   if ("kind" in next) return next;
@@ -67,13 +67,13 @@ export function applyConfigureTenants(
     (visitsTenants ? state.applying.take(sweepWork(command, state)) : null);
   if (full !== null) return full;
   const queue = workQueues.open(command.name);
-  workQueues.setTenancy(queue, next);
+  workQueues.setTenantConfig(queue, next);
   workQueues.tenants.open(queue, SHARED);
   const result = { kind: "tenantsConfigured", ...tenantSettingsOf(next) } as const;
   return visitsTenants ? inSteps(applyToAll(state, queue, result)) : result;
 }
 
-const haveEqualRules = (a: Tenancy, b: Tenancy): boolean =>
+const haveEqualRules = (a: TenantConfig, b: TenantConfig): boolean =>
   a.isOn === b.isOn &&
   a.returnDelaysTenant === b.returnDelaysTenant &&
   areLimitsEqual(a.defaults, b.defaults);
@@ -87,7 +87,7 @@ function checkFirstRoom(state: ReplicatedState, name: string): Refusal | null {
 }
 
 /** Returns null if there is nothing to turn off. */
-function turnedOff(before: Tenancy | null, command: Configure): Tenancy | Refusal | null {
+function turnedOff(before: TenantConfig | null, command: Configure): TenantConfig | Refusal | null {
   const { label, returnDelaysTenant, limits } = command;
   if ((label ?? returnDelaysTenant) !== undefined || !areLimitsEqual(limits, NO_LIMITS))
     return invalidBecause("off", "it cannot be combined with other settings");
@@ -98,8 +98,8 @@ function turnedOn(
   state: ReplicatedState,
   queue: WorkQueue | undefined,
   command: Configure,
-): Tenancy | Refusal {
-  const before = queue?.tenancy;
+): TenantConfig | Refusal {
+  const before = queue?.tenantConfig;
   const label = command.label ?? (before?.isOn === true ? before.label : undefined);
   if (label === undefined)
     return invalidBecause(
@@ -132,7 +132,7 @@ function* applyToAll(
   result: CommandResult,
 ): Steps<CommandResult> {
   const { workQueues } = state;
-  const isOn = queue.tenancy?.isOn === true;
+  const isOn = queue.tenantConfig?.isOn === true;
   let visited = 0;
   for (const tenant of queue.tenants?.byName.values() ?? []) {
     workQueues.tenants.configure(queue, tenant, isOn ? tenant.record : UNLIMITED);
@@ -152,12 +152,12 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (by.length > limits.maxOwnerBytes) return invalid("by");
   if (why.length > limits.maxProgressBytes) return invalid("why");
   const queue = workQueues.get(name);
-  if (queue?.tenancy?.isOn !== true || queue.tenants === null)
+  if (queue?.tenantConfig?.isOn !== true || queue.tenants === null)
     return invalidBecause(
       "tenant",
       "the queue has no tenants; turn them on first by naming their label",
     );
-  const { defaults } = queue.tenancy;
+  const { defaults } = queue.tenantConfig;
   const before = queue.tenants.byName.get(tenantName)?.record;
   const kept = command.clear === true ? NO_LIMITS : (before?.exception ?? NO_LIMITS);
   const changed = changedLimits(kept, command.limits, defaults);

@@ -13,7 +13,7 @@ export interface TenantLimits {
 }
 
 /** The part of a queue's record that describes its tenants. Immutable. */
-export interface Tenancy {
+export interface TenantConfig {
   /** The name of the label that contains an item's tenant. */
   readonly label: string;
   /**
@@ -72,8 +72,10 @@ export interface TenantSettings extends TenantLimits {
 }
 
 /** Returns the field that reports the settings, or nothing while tenants are turned off. */
-export function tenantSettingsOf(tenancy: Tenancy | null): { tenantSettings?: TenantSettings } {
-  if (tenancy?.isOn !== true) return {};
-  const { label, returnDelaysTenant, defaults } = tenancy;
+export function tenantSettingsOf(tenantConfig: TenantConfig | null): {
+  tenantSettings?: TenantSettings;
+} {
+  if (tenantConfig?.isOn !== true) return {};
+  const { label, returnDelaysTenant, defaults } = tenantConfig;
   return { tenantSettings: { label, returnDelaysTenant, ...defaults } };
 }

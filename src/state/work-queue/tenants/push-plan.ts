@@ -18,11 +18,11 @@ export class TenantPlan {
   }
 
   check(): Refusal | null {
-    for (const [{ name, tenancy, tenants }, sizes] of this.#sizes) {
+    for (const [{ name, tenantConfig, tenants }, sizes] of this.#sizes) {
       let total = tenants?.byName.size ?? 0;
       for (const [tenant, added] of sizes) {
         const found = tenants?.byName.get(tenant);
-        const limit = (found?.settings ?? tenancy?.defaults)?.maxItems;
+        const limit = (found?.settings ?? tenantConfig?.defaults)?.maxItems;
         if (added > 0 && limit !== undefined && (found?.size ?? 0) + added > limit)
           return refuse("QUEUE_FULL", { name, tenant, limit });
         if (found === undefined && ++total > MAX_TENANTS)

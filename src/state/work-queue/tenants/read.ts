@@ -91,7 +91,7 @@ export function viewTenant(state: ObservedState, name: string, tenant: string): 
     heldBy: null,
     heldUntilMs: 0,
     isFull: false,
-    limits: queue.tenancy?.defaults ?? NO_LIMITS,
+    limits: queue.tenantConfig?.defaults ?? NO_LIMITS,
     exception: null,
     pause: null,
   };

@@ -10,7 +10,7 @@ import { tenantLimits } from "./declarations.js";
 import type { TenantRecord } from "./tenant.js";
 import { MAX_TENANT_BATCHES } from "./tenant-table.js";
 
-export const tenancyRecord = struct({
+export const tenantConfigRecord = struct({
   label: storedText,
   isOn: yesOrNo,
   returnDelaysTenant: yesOrNo,

@@ -12,7 +12,7 @@ import { type QueueItem, stateOf } from "../item.js";
 import type { QueueObserver } from "../observer.js";
 import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
 import { pauseBytes, type WorkQueue } from "../work-queue.js";
-import { limitsOf, NO_LIMITS, type Tenancy } from "./limits.js";
+import { limitsOf, NO_LIMITS, type TenantConfig } from "./limits.js";
 import { QueueTenants } from "./queue-tenants.js";
 import { SHARED, Tenant, type TenantRecord } from "./tenant.js";
 
@@ -32,15 +32,17 @@ export const labelOf = (labels: Labels | null | undefined, label: string): strin
   labels && Object.hasOwn(labels, label) ? (labels[label] as string) : "";
 
 /** Returns the tenant that a push with these labels would join. */
-export const tenantToJoin = (tenancy: Tenancy | null, labels: Labels | null | undefined): string =>
-  tenancy?.isOn === true ? labelOf(labels, tenancy.label) : SHARED;
+export const tenantToJoin = (
+  tenantConfig: TenantConfig | null,
+  labels: Labels | null | undefined,
+): string => (tenantConfig?.isOn === true ? labelOf(labels, tenantConfig.label) : SHARED);
 
 /** The parts of `WorkQueues` that the table uses. */
 interface Owner {
   readonly observer: QueueObserver;
   next(): number;
   grow(queue: WorkQueue, bytes: number, surcharge: number): void;
-  setTenancy(queue: WorkQueue, tenancy: Tenancy | null): void;
+  setTenantConfig(queue: WorkQueue, tenantConfig: TenantConfig | null): void;
 }
 
 export class TenantTable {
@@ -104,7 +106,7 @@ export class TenantTable {
     { exception, pause }: Pick<TenantRecord, "exception" | "pause">,
   ): void {
     const { record } = tenant;
-    const { rateLimit } = limitsOf(queue.tenancy?.defaults ?? NO_LIMITS, exception);
+    const { rateLimit } = limitsOf(queue.tenantConfig?.defaults ?? NO_LIMITS, exception);
     const dropsClaims = rateLimit === undefined && record.recentClaims.length > 0;
     if (dropsClaims || exception !== record.exception || pause !== record.pause) {
       const { recentClaims } = dropsClaims ? NO_RATE : record;
@@ -118,7 +120,7 @@ export class TenantTable {
   #applyLimits(queue: WorkQueue, tenant: Tenant): void {
     const { name, exception } = tenant.record;
     if (name !== SHARED)
-      tenant.settings = limitsOf(queue.tenancy?.defaults ?? NO_LIMITS, exception);
+      tenant.settings = limitsOf(queue.tenantConfig?.defaults ?? NO_LIMITS, exception);
     this.#scheduleRate(tenant);
     this.#update(queue, tenant);
   }
@@ -167,7 +169,7 @@ export class TenantTable {
 
   #update(queue: WorkQueue, tenant: Tenant): void {
     const { heldBy, claimable } = tenant;
-    queue.tenants?.update(tenant, queue.tenancy?.returnDelaysTenant === true);
+    queue.tenants?.update(tenant, queue.tenantConfig?.returnDelaysTenant === true);
     this.#owner.observer.tenantUpdated(queue, tenant, heldBy, claimable);
   }
 
@@ -180,11 +182,11 @@ export class TenantTable {
 
   /** Makes the queue an ordinary queue once its tenants are turned off and only `shared` is left. */
   finishTurningOff(queue: WorkQueue): void {
-    const { tenancy, tenants } = queue;
-    if (tenancy?.isOn !== false || tenants?.byName.size !== 0) return;
+    const { tenantConfig, tenants } = queue;
+    if (tenantConfig?.isOn !== false || tenants?.byName.size !== 0) return;
     this.#delete(queue, tenants.shared);
     queue.tenants = null;
-    this.#owner.setTenancy(queue, null);
+    this.#owner.setTenantConfig(queue, null);
   }
 
   #delete(queue: WorkQueue, { key, record: { name, number } }: Tenant): void {

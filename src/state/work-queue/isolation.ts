@@ -23,18 +23,18 @@ import { offerRetry } from "./retry.js";
  * The minimum number of worker deaths before an item is isolated. A few deaths may be unrelated to
  * the items, so below this number the items are still retried together.
  */
-const MIN_DEATHS = 3;
+const MIN_CRASHES = 3;
 /**
  * The maximum time that an item waits for its predecessor in the chain, counted from the end of the
  * item's own backoff. The limit is needed because the predecessor may take days. The backoff of a
- * waiting item ends at `dueMs - HELD_MS`.
+ * waiting item ends at `dueMs - MAX_ISOLATED_MS`.
  */
-const HELD_MS = 3_600_000;
+const MAX_ISOLATED_MS = 3_600_000;
 /**
  * The maximum length of a chain of isolated items. It equals the number of claims that one lease
  * may hold.
  */
-const MAX_APART = 1_000;
+const MAX_CHAIN_LENGTH = 1_000;
 
 const keyOf = ({ queue, id }: QueueItem): string => itemKey(queue, id);
 
@@ -48,21 +48,21 @@ function goesLast({ workQueues }: ReplicatedState, item: QueueItem): boolean {
 }
 
 /** An item whose worker died. */
-export interface Ended {
+export interface Crashed {
   readonly item: QueueItem;
   /** The item that was waiting for `item` to finish, and is tried now. */
   readonly waited: QueueItem | undefined;
 }
 
-export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void {
+export function isolateCrashed(state: ReplicatedState, ended: readonly Crashed[]): void {
   const { items } = state.workQueues;
   let last = "";
-  const placeOf = ({ item }: Ended): number => Number(goesLast(state, item));
+  const placeOf = ({ item }: Crashed): number => Number(goesLast(state, item));
   for (const { item, waited } of ended.toSorted((a, b) => placeOf(a) - placeOf(b))) {
     const { maxAttempts } = state.workQueues.ofItem(item).settings;
-    if (item.dead || item.deaths < Math.max(MIN_DEATHS, maxAttempts / 2)) continue;
+    if (item.dead || item.crashes < Math.max(MIN_CRASHES, maxAttempts / 2)) continue;
     const waiting = waited === undefined ? undefined : lastAfter(state, keyOf(waited));
-    holdBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
+    isolateBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
     if (waiting === undefined) last = keyOf(item);
   }
 }
@@ -72,26 +72,26 @@ export function tryApart(state: ReplicatedState, ended: readonly Ended[]): void 
  * which includes the cases that the wait has timed out or that the waiting item was requeued
  * manually.
  */
-export function waitingFor(
+export function isolatedBehind(
   { workQueues }: ReplicatedState,
   item: QueueItem,
 ): QueueItem | undefined {
-  const next = item.next === "" ? undefined : workQueues.items.get(item.next);
-  return next?.isHeld === true && stateOf(next) === "delayed" ? next : undefined;
+  const next = item.nextIsolated === "" ? undefined : workQueues.items.get(item.nextIsolated);
+  return next?.isIsolated === true && stateOf(next) === "delayed" ? next : undefined;
 }
 
 /** Releases the next item in the chain, because `over` is done, dead or postponed. */
-export function tryNext(state: ReplicatedState, over: QueueItem): void {
-  const item = waitingFor(state, over);
+export function releaseNextIsolated(state: ReplicatedState, over: QueueItem): void {
+  const item = isolatedBehind(state, over);
   if (item === undefined) return;
   const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
   const queue = workQueues.ofItem(item);
-  const backoffEndMs = item.dueMs - HELD_MS;
+  const backoffEndMs = item.dueMs - MAX_ISOLATED_MS;
   if (backoffEndMs > sinceMs) {
-    workQueues.put(queue, item, { ...item, isHeld: false, dueMs: backoffEndMs });
+    workQueues.put(queue, item, { ...item, isIsolated: false, dueMs: backoffEndMs });
     return;
   }
-  offerRetry(state, queue, item, { ...item, isHeld: false, dueMs: 0, sinceMs });
+  offerRetry(state, queue, item, { ...item, isIsolated: false, dueMs: 0, sinceMs });
   if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
@@ -100,15 +100,15 @@ export function tryNext(state: ReplicatedState, over: QueueItem): void {
  */
 function lastAfter(state: ReplicatedState, first: string): QueueItem | undefined {
   let item = state.workQueues.items.get(first);
-  for (let seen = 1; seen < MAX_APART && item !== undefined; seen++) {
-    const next = waitingFor(state, item);
+  for (let seen = 1; seen < MAX_CHAIN_LENGTH && item !== undefined; seen++) {
+    const next = isolatedBehind(state, item);
     if (next === undefined) return item;
     item = next;
   }
   return undefined;
 }
 
-function holdBehind(
+function isolateBehind(
   state: ReplicatedState,
   before: QueueItem | undefined,
   item: QueueItem | undefined,
@@ -123,8 +123,8 @@ function holdBehind(
   workQueues.put(queue, item, {
     ...item,
     retryRank: 0,
-    isHeld: true,
-    dueMs: backoffEndMs + HELD_MS,
+    isIsolated: true,
+    dueMs: backoffEndMs + MAX_ISOLATED_MS,
   });
-  workQueues.put(workQueues.ofItem(before), before, { ...before, next: keyOf(item) });
+  workQueues.put(workQueues.ofItem(before), before, { ...before, nextIsolated: keyOf(item) });
 }
