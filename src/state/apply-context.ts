@@ -9,6 +9,7 @@ import { SINCE } from "./formats.js";
 import type { LockQueue } from "./lock/lock-queue.js";
 import { type MachineOutput, SILENT } from "./output.js";
 import { FREE_WORK, MAX_WORK } from "./work.js";
+import type { WorkQueue } from "./work-queue/work-queue.js";
 
 /** Creates the refusal that a command receives when its log entry has used up the work budget. */
 export const overBudget = (): Refusal => refuse("STATE_FULL", { work: MAX_WORK });
@@ -33,6 +34,8 @@ export class ApplyContext {
   sub = 0;
   /** Lock queues that may have a request to grant when the command finishes. */
   readonly touched: LockQueue[] = [];
+  /** Work queues that may have claimable items when the command finishes. */
+  readonly queuesToWake = new Set<WorkQueue>();
   /** Private leases whose key this command has deleted or moved to another lease. */
   readonly ownLeasesLeft: string[] = [];
   /** The leases whose keys a cascade is removing. A leader must not renew them between slices. */

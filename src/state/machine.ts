@@ -43,6 +43,7 @@ import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
 import { type InSteps, inSteps, type Steps } from "./steps.js";
 import { performJump } from "./system/jump.js";
+import { flushWakeUps } from "./work-queue/transition.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
 
@@ -226,6 +227,7 @@ export class StateMachine {
       state.dedup.expire(now, limits, this.#responses.isLive, state.applying.format);
     }
     if (now >= postponed.deadlinesMs) yield* doWhatIsDue(state);
+    flushWakeUps(state);
   }
 
   #moveTime(clusterTimeMs: number, wallTimeMs: number): void {
@@ -300,6 +302,7 @@ export class StateMachine {
   #finished(result: CommandResult, caller: Caller | null): CommandResult {
     if (result.kind === "refused") listIfHeld(this.#state, result);
     trimAfterCommand(this.#state, this.#recordsBefore, this.#unusedBefore);
+    flushWakeUps(this.#state);
     return caller === null ? result : withoutHiddenLocks(this.#state, caller, result);
   }
 

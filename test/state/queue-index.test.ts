@@ -23,7 +23,10 @@ test.each([
   for (const item of items) loader.add(queue, item);
   // Only the sorting of groups is left for the end.
   const inOrder = items.toSorted((a, b) => a.rank - b.rank);
-  expect(items.map(() => queue.order.ready.take())).toEqual(inOrder.map(({ id }) => id));
+  for (const item of inOrder) {
+    expect(queue.order.nextId(false)).toBe(item.id);
+    queue.order.remove(item);
+  }
   loader.finish();
   for (const name of ["short", "long"]) {
     const ids = inOrder.filter(({ group }) => group === name).map(({ id }) => id);
@@ -45,8 +48,9 @@ test("items are taken in order of their ranks, whatever is removed or comes back
           ids.push(at + 1);
         } else if (what === "take") {
           const id = ids.shift();
-          expect(ready.take()).toBe(id);
-          if (id !== undefined) taken.push(id);
+          if (id === undefined) return;
+          ready.remove(id, 10 * id);
+          taken.push(id);
         } else if (what === "putBack") {
           const [id] = taken.splice(nth % (taken.length || 1), 1);
           if (id === undefined) return;

@@ -10,6 +10,7 @@
  * Without this grace period, one wrong command could break all the locks of a fleet. The user's
  * workers leave their partition sets immediately, because their waits are cancelled.
  */
+
 import { SINCE } from "../formats.js";
 import { isActiveRequest } from "../kv/record.js";
 import { removeInSteps } from "../kv/remove.js";
@@ -18,8 +19,9 @@ import { leaveForbiddenSets } from "../partition/leave.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import type { Steps } from "../steps.js";
 import { WORK } from "../work.js";
-import { announce, fail, reportLostClaim } from "../work-queue/changes.js";
+import { fail } from "../work-queue/changes.js";
 import { endClaimLease } from "../work-queue/due.js";
+import { reportLostClaim } from "../work-queue/reports.js";
 import { missingPermission } from "./held-permissions.js";
 import { HELD_FOR_MS, REVOKED_BY, type Revocation } from "./revocations.js";
 import { NEED } from "./verbs.js";
@@ -143,7 +145,6 @@ function checkClaims(state: ReplicatedState, lease: string): void {
     applying.spend(WORK.endedKey);
     reportLostClaim(state, queue, item, "denied");
     fail(state, queue, item, { outcome: "return" });
-    announce(state, queue);
     endClaimLease(state, lease);
   }
 }

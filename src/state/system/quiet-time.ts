@@ -11,9 +11,10 @@
  * During the quiet time, requests are queued as usual. Afterwards the lock queues are checked for
  * grants, a limited number in each log entry.
  */
+
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { announce } from "../work-queue/changes.js";
+import { wakeWorkers } from "../work-queue/transition.js";
 
 /** The number of lock queues that one entry checks. */
 const MAX_QUEUES = 2_000;
@@ -70,7 +71,7 @@ export function endQuietTime(state: ReplicatedState): void {
   });
   workQueues.records.scan("", null, name => {
     const queue = workQueues.get(name);
-    if (queue !== undefined) announce(state, queue);
+    if (queue !== undefined) wakeWorkers(state, queue);
     return true;
   });
 }

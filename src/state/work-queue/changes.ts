@@ -1,18 +1,19 @@
 /**
- * The state transitions of items: joining a group, becoming claimable, failing and being removed.
+ * The rules for changing items: joining a group, becoming claimable, failing and being removed.
  * Callers must have validated the change, because these functions reject nothing.
  */
 
 import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
-import type { AttemptEnd, ClaimEnd, ClaimOutcome, ItemOutcome } from "../output.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
-import { inTenant, isInGroup, type QueueItem, stateOf } from "./item.js";
+import { inTenant, isInGroup, type QueueItem } from "./item.js";
+import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
 import { errorWithinRoom } from "./share.js";
+import { transition } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
 import { enterGroup } from "./work-queues.js";
 
@@ -29,66 +30,16 @@ export interface Failed {
 /** The failure that is recorded when a claim ends without an outcome from its worker. */
 export const LOST: Failed = { outcome: "retry" };
 
-/** Notifies the nodes whose workers are waiting for an item. */
-export function announce({ applying, isQuiet }: ReplicatedState, queue: WorkQueue): void {
-  if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
-}
-
-/** Reports that the backlog has just changed by `change` items. */
-export function reportBacklog(
-  { applying }: ReplicatedState,
-  { name, backlog }: WorkQueue,
-  change: number,
-  outcome: ItemOutcome = null,
-): void {
-  applying.out.backlogChanged(name, backlog - change, backlog, outcome);
-}
-
-function reportAttempt(
-  { applying }: ReplicatedState,
-  { name: queue }: WorkQueue,
-  { id, attempt, lease, sinceMs: claimedMs }: QueueItem,
-  outcome: AttemptEnd["outcome"],
-  error = "",
-): void {
-  applying.out.attemptEnded?.({ queue, id, attempt, lease, claimedMs, outcome, error });
-}
-
-/** Call this after the change, with the item as the change has left it. */
-function reportTenantClaim(
-  { applying, workQueues }: ReplicatedState,
-  { tenant, delaysTenant, dueMs, sinceMs }: QueueItem,
-  outcome: ClaimOutcome,
-  error = "",
-): void {
-  if (tenant === undefined) return;
-  const delayMs = delaysTenant ? dueMs - sinceMs : 0;
-  const stored = workQueues.tenants.get(tenant);
-  const isActive = stored !== undefined && (stored.size > 0 || stored.recentClaims.length > 0);
-  applying.out.tenantClaimEnded?.({ tenant, outcome, error, delayMs, isActive });
-}
-
-/** Notifies a worker that it has lost its item, although the worker's lease is still live. */
-export function reportLostClaim(
-  { applying }: ReplicatedState,
-  { name: queue }: WorkQueue,
-  { token, lease }: QueueItem,
-  reason: ClaimEnd["reason"],
-): void {
-  applying.out.claimEnded({ queue, token, lease, reason });
-}
-
-/** Adds an item at the end of its group. `prev` has the same meaning as in `WorkQueues.put`. */
+/** Adds an item at the end of its group. `prev` has the same meaning as in `transition`. */
 export function enqueue(
-  { workQueues }: ReplicatedState,
+  state: ReplicatedState,
   queue: WorkQueue,
   prev: QueueItem | null,
   item: QueueItem,
 ): void {
   const isNext = item.group === "" || enterGroup(queue, item);
-  const rank = isNext ? workQueues.next() : item.rank;
-  workQueues.put(queue, prev, { ...item, rank });
-  if (isNext) queue.orderOf(item).ready.add(item.id, rank);
+  const rank = isNext ? state.workQueues.next() : item.rank;
+  transition(state, queue, prev, { ...item, rank });
 }
 
 /**
@@ -99,18 +50,19 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
   const { workQueues, clusterTimeMs: sinceMs } = state;
   const group = item.group === "" ? undefined : queue.groups.get(item.group);
   if (group === undefined) return;
+
   if (isInGroup(item)) group.size--;
   if (group.first !== item.id) {
     group.noteGone(id => workQueues.item(queue, id) !== undefined);
     return;
   }
+
   group.shift();
   for (let id = group.first; id !== undefined; id = group.first) {
     const next = workQueues.item(queue, id);
     if (next !== undefined) {
       const rank = workQueues.next();
-      workQueues.put(queue, next, { ...next, rank, sinceMs });
-      queue.orderOf(next).ready.add(id, rank);
+      transition(state, queue, next, { ...next, rank, sinceMs });
       return;
     }
     group.shift();
@@ -128,6 +80,7 @@ export function fail(
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { settings } = queue;
   workQueues.observer.attemptEnded(queue);
+
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
   const crashes = isCrash ? item.crashes + 1 : 0;
@@ -135,23 +88,26 @@ export function fail(
   const fresh = { token: 0, lease: "", dueMs: 0, isIsolated: false, nextIsolated: "" };
   const free = { ...item, ...fresh, attempt, crashes, sinceMs: nowMs, error };
   if (item.nextIsolated !== "") releaseNextIsolated(state, item);
+
   if (outcome === "dead" || (!isReturned && attempt >= settings.maxAttempts)) {
     const blocks = settings.blockOnDead && item.group !== "";
     const dead = { ...free, dead: true, blocks };
-    workQueues.put(queue, item, dead);
+    transition(state, queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
     reportAttempt(state, queue, item, "dead", given);
     reportTenantClaim(state, dead, lost ?? "failed", given);
     if (!blocks) leaveGroup(state, queue, item);
     return dead;
   }
+
   const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
   const delaysTenant = isReturned && queue.tenantConfig?.returnDelaysTenant === true;
   const waiting =
     waitMs === 0
       ? offerRetry(state, queue, item, free)
       : inTenant({ ...free, dueMs: nowMs + waitMs }, item.tenant ?? 0, delaysTenant);
-  if (waitMs > 0) workQueues.put(queue, item, waiting);
+  if (waitMs > 0) transition(state, queue, item, waiting);
+
   if (!isReturned) {
     reportBacklog(state, queue, 0, "failed");
     reportAttempt(state, queue, item, "failed", given);
@@ -182,8 +138,7 @@ export function endDelay(
   } else if (why === "due") {
     offerRetry(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
   } else {
-    workQueues.put(queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
-    queue.orderOf(item).ready.putBack(item.id, item.rank);
+    transition(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
   }
 }
 
@@ -203,11 +158,12 @@ export function remove(
     recordClaim(state, queue.name, item.sinceMs);
     workQueues.observer.attemptEnded(queue);
   }
-  if (stateOf(item) === "ready") queue.orderOf(item).withdraw(item);
-  workQueues.put(queue, item, null);
+
+  transition(state, queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
   reportAttempt(state, queue, item, why);
   if (why === "done") reportTenantClaim(state, item, "succeeded");
+
   if (item.nextIsolated !== "") releaseNextIsolated(state, item);
   freeDedupeKey(state, queue, item, why === "deleted");
   leaveGroup(state, queue, item);
@@ -234,7 +190,6 @@ export function freeDedupeKey(
  */
 export function endClaims(state: ReplicatedState, lease: string): void {
   const { workQueues } = state;
-  const touched = new Set<WorkQueue>();
   const isCrash = state.applying.format >= SINCE.isolatedItems;
   const ended: Crashed[] = [];
   for (const token of workQueues.tokensOf(lease)) {
@@ -243,8 +198,7 @@ export function endClaims(state: ReplicatedState, lease: string): void {
     const queue = workQueues.ofItem(item);
     const waited = isolatedBehind(state, item);
     ended.push({ item: fail(state, queue, item, { ...LOST, isCrash, lost: "crashed" }), waited });
-    touched.add(queue);
   }
+
   if (isCrash) isolateCrashed(state, ended);
-  for (const queue of touched) announce(state, queue);
 }

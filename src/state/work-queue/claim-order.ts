@@ -50,15 +50,16 @@ export class ReadyItems {
 
   remove(id: number, rank: number): void {
     if (this.#returned?.delete(id) === true) return;
-    const place = this.#placeOf(rank);
-    assert(this.#ids[place] === id, "an item that can be claimed is found by its rank");
-    this.#ids[place] = GONE;
+
+    const index = this.#indexOf(rank);
+    assert(this.#ids[index] === id, "an item that can be claimed is found by its rank");
+    this.#ids[index] = GONE;
     this.#gone++;
     this.#skipGone();
     if (this.#gone >= 32 && this.#gone * 2 >= this.#ids.length - this.#first) this.#compact();
   }
 
-  /** The id that `take` returns next. */
+  /** The id with the lowest rank. */
   get next(): number | undefined {
     return this.#isReturnedNext ? this.#returned?.nextId() : this.#ids[this.#first];
   }
@@ -71,21 +72,14 @@ export class ReadyItems {
     return this.#first < this.#ids.length;
   }
 
-  take(): number | undefined {
-    if (this.#isReturnedNext) return this.#returned?.popDue(Number.MAX_SAFE_INTEGER);
-    const id = this.#ids[this.#first];
-    if (id === undefined) return undefined;
-    this.#first++;
-    this.#skipGone();
-    return id;
-  }
-
   get #isReturnedNext(): boolean {
     if (this.#returned === null) return false;
     return this.#returned.nextDeadline() < (this.#ranks[this.#first] ?? Number.POSITIVE_INFINITY);
   }
 
-  #placeOf(rank: number): number {
+  #indexOf(rank: number): number {
+    if (this.#ranks[this.#first] === rank) return this.#first;
+
     let low = this.#first;
     let high = this.#ranks.length;
     while (low < high) {
@@ -128,28 +122,29 @@ export class ClaimOrder {
 
   /** Returns the id that is claimed next. `tookRetry` is true if the last claim took a retry. */
   nextId(tookRetry: boolean): number | undefined {
-    return this.#nextLine(tookRetry).next;
+    const retry = this.#retries?.next;
+    return tookRetry ? (this.ready.next ?? retry) : (retry ?? this.ready.next);
   }
 
-  #nextLine(tookRetry: boolean): ReadyItems {
-    if (this.#retries === null) return this.ready;
-    return tookRetry && this.ready.next !== undefined ? this.ready : this.#retries;
+  /** Adds a ready item. A new rank is higher than all earlier ranks. */
+  add(item: QueueItem, hasNewRank: boolean): void {
+    if (item.retryRank > 0) this.#addRetry(item);
+    else if (hasNewRank) this.ready.add(item.id, item.rank);
+    else this.ready.putBack(item.id, item.rank);
   }
 
-  /** Removes `nextId` from the claimable items. */
-  takeNext(tookRetry: boolean): void {
-    this.#nextLine(tookRetry).take();
-    if (this.#retries?.next === undefined) this.#retries = null;
+  /** Adds a ready item of a snapshot, whose ranks are in any order. */
+  restore(item: QueueItem): void {
+    if (item.retryRank > 0) this.#addRetry(item);
+    else this.ready.restore(item.id, item.rank);
   }
 
-  /** The items of a snapshot may be added in any order. */
-  addRetry({ id, retryRank }: QueueItem): void {
+  #addRetry({ id, retryRank }: QueueItem): void {
     this.#retries ??= new ReadyItems();
     this.#retries.restore(id, retryRank);
   }
 
-  /** Removes an item that is ready from the claimable items. */
-  withdraw({ id, rank, retryRank }: QueueItem): void {
+  remove({ id, rank, retryRank }: QueueItem): void {
     if (retryRank > 0) this.#retries?.remove(id, retryRank);
     else this.ready.remove(id, rank);
     if (this.#retries?.next === undefined) this.#retries = null;

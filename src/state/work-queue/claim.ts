@@ -15,10 +15,11 @@ import { checkHoldingLease, checkPlainName, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { announce, freeDedupeKey } from "./changes.js";
+import { freeDedupeKey } from "./changes.js";
 import { CLAIM_LEASE } from "./due.js";
 import { itemBytes } from "./item.js";
 import { capacityOf, claimsInWindow, withClaims } from "./rate.js";
+import { transition } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -44,9 +45,11 @@ export function applyQueueClaim(
       ? checkHoldingLease(state, lease)
       : (checkNewLease(state, lease.id, lease.ttlMs) ?? checkShown(state, owner, {})));
   if (refused !== null) return refused;
+
   const id = typeof lease === "string" ? lease : lease.id;
   const room = MAX_CLAIMS_PER_LEASE - workQueues.countClaims(id);
   if (room <= 0) return refuse("LEASE_FULL", { limit: MAX_CLAIMS_PER_LEASE });
+
   const queue = workQueues.get(name);
   if (queue === undefined || state.isQuiet) return NOTHING;
   const { settings } = queue;
@@ -56,17 +59,18 @@ export function applyQueueClaim(
     state.applying.out.itemsClaimed?.(name, id, 0);
     return NOTHING;
   }
+
   const made = typeof lease === "string" ? null : newLease(state, lease, CLAIM_LEASE, { owner });
   const growth = leaseCharge(state, made) + charged(state, 0, SURCHARGE.claim);
   const full = checkRoom(state, "coordination", growth);
   if (full !== null) return full;
+
   if (made !== null) addLease(state, made);
   const token = workQueues.counter + 1;
   const count = take(state, queue, id, Math.min(maxItems, claimsThatFit(state)));
   if (settings.rateLimit !== undefined)
     workQueues.setRecentClaims(queue, withClaims(rate, nowMs, count), nowMs);
-  // A claim also drops the expired claims of its tenants, which can make more items claimable.
-  if (queue.tenants !== null) announce(state, queue);
+
   state.applying.out.itemsClaimed?.(name, id, token);
   state.applying.spend(count > 1 ? count * WORK.change : 0);
   return { kind: "claimed", token, count, lease: id, ttlMs: state.leases.get(id)?.ttlMs ?? 0 };
@@ -89,16 +93,17 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     const id = queue.nextId;
     const item = id === undefined ? undefined : workQueues.item(queue, id);
     if (item === undefined || !budget.take(itemBytes(item))) return count;
+
     const token = workQueues.next();
     const tenant = queue.tenants?.of(item);
-    const { order, record } = tenant ?? queue;
-    order.takeNext(record.tookRetry);
     if (tenant === undefined) workQueues.setTookRetry(queue, item.retryRank > 0);
     else workQueues.tenants.noteClaim(tenant, token, item.retryRank > 0);
+
     // One tenant's waits for its limit must not make long waits look normal for all tenants.
     const isLimited = (tenant?.settings.rateLimit ?? tenant?.settings.maxClaimed) !== undefined;
     if (!isLimited) recordWait(state, queue.name, item.sinceMs);
-    workQueues.put(queue, item, {
+
+    transition(state, queue, item, {
       ...item,
       retryRank: 0,
       token,

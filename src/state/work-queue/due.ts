@@ -1,11 +1,14 @@
 /** Handles the deadlines of items and dedupe keys, and ends the private leases of claims. */
+
 import { assert } from "../../base/assert.js";
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { announce, endDelay, fail, LOST, reportLostClaim } from "./changes.js";
+import { endDelay, fail, LOST } from "./changes.js";
 import { itemKey } from "./item.js";
 import { claimsInWindow } from "./rate.js";
+import { reportLostClaim } from "./reports.js";
+import { wakeWorkers } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
 
 /**
@@ -31,7 +34,6 @@ export function endClaimLease(state: ReplicatedState, lease: string): void {
 export function fireDueItems(state: ReplicatedState): void {
   const { workQueues, clusterTimeMs: nowMs } = state;
   const { due } = workQueues;
-  const touched = new Set<WorkQueue>();
   let changes = 0;
   for (; changes < MAX_CHANGES; changes++) {
     const key = due.popDue(nowMs);
@@ -42,7 +44,6 @@ export function fireDueItems(state: ReplicatedState): void {
       continue;
     }
     const queue = workQueues.ofItem(item);
-    touched.add(queue);
     if (item.token > 0) {
       reportLostClaim(state, queue, item, "overdue");
       fail(state, queue, item, { ...LOST, lost: "expired" });
@@ -52,7 +53,6 @@ export function fireDueItems(state: ReplicatedState): void {
     }
   }
   state.applying.spend(changes * WORK.change);
-  for (const queue of touched) announce(state, queue);
 }
 
 /**
@@ -61,7 +61,6 @@ export function fireDueItems(state: ReplicatedState): void {
  */
 export function fireTimedItems(state: ReplicatedState): void {
   const { workQueues, wallTimeMs } = state;
-  const touched = new Set<WorkQueue>();
   let changes = 0;
   for (; changes < MAX_CHANGES; changes++) {
     const key = workQueues.dueByWall.popDue(wallTimeMs);
@@ -69,11 +68,9 @@ export function fireTimedItems(state: ReplicatedState): void {
     const item = workQueues.items.get(key);
     assert(item !== undefined, "only an existing item waits for a time");
     const queue = workQueues.ofItem(item);
-    touched.add(queue);
     endDelay(state, queue, item, "due");
   }
   state.applying.spend(changes * WORK.change);
-  for (const queue of touched) announce(state, queue);
 }
 
 /** Drops the claims that no longer count against a rate limit, and wakes the waiting workers. */
@@ -85,7 +82,7 @@ export function fireRateLimits(state: ReplicatedState): void {
     if (number === undefined) break;
     const queue = workQueues.ofItem({ queue: number });
     dropOldClaims(state, queue);
-    announce(state, queue);
+    wakeWorkers(state, queue);
   }
   state.applying.spend(changes * WORK.change);
 }
@@ -94,17 +91,15 @@ export function fireRateLimits(state: ReplicatedState): void {
 export function fireTenantRates(state: ReplicatedState): void {
   const { workQueues, clusterTimeMs } = state;
   const { tenants } = workQueues;
-  const touched = new Set<WorkQueue>();
   let changes = 0;
   for (; changes < MAX_CHANGES; changes++) {
     const tenant = tenants.get(tenants.ratesDue.popDue(clusterTimeMs) ?? 0);
     if (tenant === undefined) break;
     const queue = workQueues.ofItem(tenant.record);
     tenants.dropOldClaims(queue, tenant);
-    touched.add(queue);
+    wakeWorkers(state, queue);
   }
   state.applying.spend(changes * WORK.change);
-  for (const queue of touched) announce(state, queue);
 }
 
 export function dropOldClaims(state: ReplicatedState, queue: WorkQueue): void {

@@ -27,9 +27,9 @@ export class IndexLoader {
   }
 
   add(queue: WorkQueue, item: QueueItem): void {
-    if (item.retryRank > 0) queue.orderOf(item).addRetry(item);
-    else if (stateOf(item) === "ready") queue.orderOf(item).ready.restore(item.id, item.rank);
+    if (stateOf(item) === "ready") queue.orderOf(item).restore(item);
     if (!isInGroup(item) || enterGroup(queue, item)) return;
+
     const ids = queue.groups.get(item.group) as IdQueue;
     const members = this.#members.get(ids) ?? [this.#queues.item(queue, ids.first ?? 0) ?? item];
     this.#members.set(ids, members);

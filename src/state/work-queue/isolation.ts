@@ -12,11 +12,13 @@
  * Items outside the chain can be claimed meanwhile. Each item still waits for its own backoff
  * between attempts.
  */
+
 import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { capacityOf } from "./rate.js";
 import { offerRetry } from "./retry.js";
+import { transition } from "./transition.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 /**
@@ -84,15 +86,14 @@ export function isolatedBehind(
 export function releaseNextIsolated(state: ReplicatedState, over: QueueItem): void {
   const item = isolatedBehind(state, over);
   if (item === undefined) return;
-  const { applying, clusterTimeMs: sinceMs, isQuiet, workQueues } = state;
+  const { clusterTimeMs: sinceMs, workQueues } = state;
   const queue = workQueues.ofItem(item);
   const backoffEndMs = item.dueMs - MAX_ISOLATED_MS;
   if (backoffEndMs > sinceMs) {
-    workQueues.put(queue, item, { ...item, isIsolated: false, dueMs: backoffEndMs });
+    transition(state, queue, item, { ...item, isIsolated: false, dueMs: backoffEndMs });
     return;
   }
   offerRetry(state, queue, item, { ...item, isIsolated: false, dueMs: 0, sinceMs });
-  if (queue.claimable > 0 && !isQuiet) applying.out.itemsClaimable(queue.name);
 }
 
 /**
@@ -116,15 +117,14 @@ function isolateBehind(
   if (before === undefined || item === undefined || before === item) return;
   const { applying, workQueues, clusterTimeMs } = state;
   const queue = workQueues.ofItem(item);
-  if (stateOf(item) === "ready") queue.orderOf(item).withdraw(item);
   // Before format 5, an item lost its backoff when it began to wait for a predecessor.
   const backoffEndMs =
     applying.format >= SINCE.isolatedBackoff ? Math.max(item.dueMs, clusterTimeMs) : clusterTimeMs;
-  workQueues.put(queue, item, {
+  transition(state, queue, item, {
     ...item,
     retryRank: 0,
     isIsolated: true,
     dueMs: backoffEndMs + MAX_ISOLATED_MS,
   });
-  workQueues.put(workQueues.ofItem(before), before, { ...before, nextIsolated: keyOf(item) });
+  transition(state, workQueues.ofItem(before), before, { ...before, nextIsolated: keyOf(item) });
 }

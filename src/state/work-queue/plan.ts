@@ -17,17 +17,19 @@ import type { ReplicatedState } from "../replicated-state.js";
 import type { SequenceResult } from "../sequence/declarations.js";
 import { type ClaimedItems, SequencePlan } from "../sequence/plan.js";
 import type { IssuedNumbers } from "../sequence/sequences.js";
-import { announce, enqueue, remove, reportBacklog } from "./changes.js";
+import { enqueue, remove } from "./changes.js";
 import type { ItemAckedResult, PushedResult } from "./declarations.js";
 import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
 import { inTenant, itemBytes, NO_NUMBERS, numbersBytes, type QueueItem } from "./item.js";
+import { reportBacklog } from "./reports.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
 import { queuesShare } from "./share.js";
 import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
 import { TenantPlan } from "./tenants/push-plan.js";
 import { SHARED } from "./tenants/tenant.js";
 import { tenantBytes, tenantToJoin } from "./tenants/tenant-table.js";
+import { transition } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -189,7 +191,7 @@ export class QueuePlan implements ClaimedItems {
     this.#steps.push(() => {
       const item = workQueues.claimed(token);
       assert(item !== undefined, "an item has its numbers before it is acknowledged");
-      workQueues.put(workQueues.ofItem(item), item, { ...item, numbers });
+      transition(this.#state, workQueues.ofItem(item), item, { ...item, numbers });
     });
   }
 
@@ -229,8 +231,8 @@ export class QueuePlan implements ClaimedItems {
   }
 
   /**
-   * Ends the private leases of acknowledged claims if they are now unused, and announces claimable
-   * items. Call this method after the command's other changes, because those changes may attach a
+   * Ends the private leases of acknowledged claims if they are now unused, and deletes unused
+   * queues. Call this method after the command's other changes, because those changes may attach a
    * key to such a lease and so keep it in use.
    */
   finish(): void {
@@ -238,9 +240,7 @@ export class QueuePlan implements ClaimedItems {
     for (const lease of this.#leases) endClaimLease(state, lease);
     for (const name of this.#sizes.keys()) {
       const queue = state.workQueues.get(name);
-      if (queue === undefined) continue;
-      announce(state, queue);
-      state.workQueues.closeIfUnused(queue);
+      if (queue !== undefined) state.workQueues.closeIfUnused(queue);
     }
   }
 }
@@ -311,7 +311,7 @@ function push(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): num
   const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
   const id = workQueues.next();
   const item = inTenant({ ...newItem(state, pushed), queue: queue.number, id }, tenant);
-  if (item.dueMs > 0 || item.atMs > 0) workQueues.put(queue, null, item);
+  if (item.dueMs > 0 || item.atMs > 0) transition(state, queue, null, item);
   else enqueue(state, queue, null, { ...item, groupPosition: id });
   reportBacklog(state, queue, 1);
   if (name === SHARED && queue.tenantConfig?.isOn === true) {

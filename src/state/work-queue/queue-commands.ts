@@ -11,21 +11,15 @@ import { txnSteps } from "../kv/txn.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
 import { FREE_CHANGES, WORK } from "../work.js";
-import {
-  announce,
-  endDelay,
-  enqueue,
-  fail,
-  remove,
-  reportBacklog,
-  reportLostClaim,
-} from "./changes.js";
+import { endDelay, enqueue, fail, remove } from "./changes.js";
 import { dropOldClaims, endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { MAX_DELAY_MS, QueuePlan } from "./plan.js";
 import { DEFAULT_RATE_WINDOW_MS, MAX_RATE_LIMIT, rateBytes } from "./rate.js";
+import { reportBacklog, reportLostClaim } from "./reports.js";
 import { COUNTED_SETTINGS, type QueueSettings } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
+import { transition, wakeWorkers } from "./transition.js";
 import type { QueuePause, WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
@@ -95,7 +89,7 @@ export function applyQueueExtend(
   const { item, queue } = claim;
   const { maxRunMs } = queue.settings;
   const dueMs = maxRunMs === 0 ? 0 : state.clusterTimeMs + maxRunMs;
-  if (dueMs !== item.dueMs) state.workQueues.put(queue, item, { ...item, dueMs });
+  if (dueMs !== item.dueMs) transition(state, queue, item, { ...item, dueMs });
   const { lease } = item;
   return { kind: "itemExtended", lease, ttlMs: state.leases.get(lease)?.ttlMs ?? 0 };
 }
@@ -112,7 +106,7 @@ export function applyQueueNack(
   const { item, queue } = claim;
   const after = fail(state, queue, item, command);
   endClaimLease(state, item.lease);
-  announce(state, queue);
+
   const dueInMs = Math.max(0, after.dueMs - state.clusterTimeMs);
   return { kind: "itemNacked", state: stateOf(after), dueInMs };
 }
@@ -140,7 +134,7 @@ export function applyQueueConfigure(
   workQueues.configure(queue, next, pauseOf(state, queue, settings.paused, { by, why }));
   dropOldClaims(state, queue);
   const configured = queue.settings;
-  announce(state, queue);
+  wakeWorkers(state, queue);
   workQueues.closeIfUnused(queue);
   return { kind: "queueConfigured", settings: configured };
 }
@@ -259,15 +253,12 @@ export function applyQueueRequeue(
       sinceMs: clusterTimeMs,
     };
     if (item.blocks) {
-      workQueues.put(queue, item, alive);
-      queue.orderOf(item).ready.putBack(item.id, item.rank);
+      transition(state, queue, item, alive);
     } else {
       enqueue(state, queue, item, { ...alive, rank: 0, groupPosition: workQueues.next() });
     }
     reportBacklog(state, queue, 1);
   }
-  const queue = workQueues.get(command.name);
-  if (queue !== undefined) announce(state, queue);
   return { kind: "itemsChanged", count: items.length, more };
 }
 
@@ -293,9 +284,6 @@ export function applyQueuePurge(
     if (item.lease !== "") endClaimLease(state, item.lease);
   }
   const queue = workQueues.get(command.name);
-  if (queue !== undefined) {
-    announce(state, queue);
-    workQueues.closeIfUnused(queue);
-  }
+  if (queue !== undefined) workQueues.closeIfUnused(queue);
   return { kind: "itemsChanged", count: items.length, more };
 }

@@ -188,8 +188,8 @@ export const WORK_QUEUES: Section = {
         if (item.tenant && workQueues.tenants.get(item.tenant)?.record.queue !== item.queue)
           throw from.error("item", "belongs to no tenant");
         const queue = workQueues.ofItem(item);
-        workQueues.put(queue, null, item);
         index.add(queue, item);
+        workQueues.store(queue, null, item);
       },
       [ITEM.takenKey]: from => {
         const taken = readTakenKey(from);

@@ -1,7 +1,4 @@
-/**
- * The replicated data of all work queues, and the indexes over it. Every change to an item goes
- * through `put`, which keeps counts, claims and deadlines consistent.
- */
+/** The replicated data of all work queues, and the indexes over it. */
 
 import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
@@ -200,10 +197,10 @@ export class WorkQueues {
   }
 
   /**
-   * Replaces `prev` with `item`. If `prev` is null, `item` is added. If `item` is null, `prev` is
-   * removed.
+   * Stores the change of an item, and keeps counts, claims and deadlines consistent. Only
+   * `transition` and the snapshot loader may call it, because they maintain the claim order.
    */
-  put(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
+  store(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const either = (item ?? prev) as QueueItem;
     const { id } = either;
     const key = itemKey(queue.number, id);

@@ -26,7 +26,7 @@ export class RetryCounts {
     return { ...(this.#byQueue.get(queue) ?? NO_RETRIES) };
   }
 
-  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
+  /** `prev` and `item` have the same meaning as in `transition`. */
   put(prev: QueueItem | null, item: QueueItem | null): void {
     if (prev !== null && awaitsRetry(prev)) {
       this.#count(prev, -1);

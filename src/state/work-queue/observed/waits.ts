@@ -58,7 +58,7 @@ export function waitingSinceMs(item: QueueItem | null): number | null {
 
 /** The waits of ready and blocked items. */
 export class Waits extends WaitStarts {
-  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
+  /** `prev` and `item` have the same meaning as in `transition`. */
   put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
     const fromMs = waitingSinceMs(prev);
     const toMs = waitingSinceMs(item);
@@ -81,7 +81,7 @@ export class RetryWaits extends WaitStarts {
   /** The total of each item's finished delays, by item id. */
   readonly #earlierMs = new Map<number, number>();
 
-  /** `prev` and `item` have the same meaning as in `WorkQueues.put`. */
+  /** `prev` and `item` have the same meaning as in `transition`. */
   put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
     const { id } = (item ?? prev) as QueueItem;
     let earlierMs = this.#earlierMs.get(id) ?? 0;

@@ -8,9 +8,9 @@ import { checkPlainName, invalid, invalidBecause } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
-import { announce } from "../changes.js";
 import { MAX_DELAY_MS } from "../plan.js";
 import { MAX_RATE_LIMIT } from "../rate.js";
+import { wakeWorkers } from "../transition.js";
 import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
 import {
   activeLimits,
@@ -139,7 +139,7 @@ function* applyToAll(
     if (++visited % TENANTS_PER_STEP === 0) yield;
   }
   workQueues.tenants.finishTurningOff(queue);
-  announce(state, queue);
+  wakeWorkers(state, queue);
   workQueues.closeIfUnused(queue);
   return result;
 }
@@ -174,7 +174,7 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
   if (isStored) {
     const tenant = workQueues.tenants.open(queue, tenantName);
     workQueues.tenants.configure(queue, tenant, { exception, pause });
-    announce(state, queue);
+    wakeWorkers(state, queue);
   }
   return {
     kind: "tenantLimited",

@@ -149,7 +149,7 @@ export class TenantTable {
     this.#closeIfUnused(queue, tenant);
   }
 
-  /** Follows the change of an item. See `WorkQueues.put`. */
+  /** Follows the change of an item. See `transition`. */
   put(queue: WorkQueue, tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
     if (prev !== null) count(tenant, prev, -1);
     if (item !== null) count(tenant, item, 1);
