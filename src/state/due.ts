@@ -12,15 +12,12 @@ import { isTrimDue, trimBeforeCommands } from "./run-history/trim.js";
 import { settle, settleInSteps } from "./settle.js";
 import type { Steps } from "./steps.js";
 import { endQuietTime } from "./system/quiet-time.js";
-import { fireDueItems, fireRateLimits, fireTenantRates, fireTimedItems } from "./work-queue/due.js";
+import { fireQueueDeadlines } from "./work-queue/due.js";
 
 export function* doWhatIsDue(state: ReplicatedState): Steps {
-  const { access, clusterTimeMs, deadlines, quietTime, workQueues } = state;
+  const { access, clusterTimeMs, deadlines, quietTime } = state;
   if (deadlines.nextDeadline() <= clusterTimeMs) yield* settledInSteps(state, endOverdue);
-  if (workQueues.due.nextDeadline() <= clusterTimeMs) fireDueItems(state);
-  if (workQueues.dueByWall.nextDeadline() <= state.wallTimeMs) fireTimedItems(state);
-  if (workQueues.ratesDue.nextDeadline() <= clusterTimeMs) fireRateLimits(state);
-  if (workQueues.tenants.ratesDue.nextDeadline() <= clusterTimeMs) fireTenantRates(state);
+  fireQueueDeadlines(state);
   if (quietTime.untilMs > 0 && !state.isQuiet) settled(state, endQuietTime);
   if (access.tokenEnds.nextDeadline() <= clusterTimeMs) endTokens(state);
   if (access.revocations.nextDeadline() <= clusterTimeMs)

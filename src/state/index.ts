@@ -89,6 +89,7 @@ export * from "./work-queue/observed/read-affected.js";
 export * from "./work-queue/observed/tenant-summary.js";
 export * from "./work-queue/read.js";
 export * from "./work-queue/read-groups.js";
+export * from "./work-queue/read-items.js";
 export type { QueueSettings } from "./work-queue/settings.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./work-queue/step-codec.js";
 export { type TenantLimits, tenantSettingsOf } from "./work-queue/tenants/limits.js";

@@ -148,7 +148,7 @@ export class DiagnosisModel {
     for (const [id, dueMs] of this.#dueMs)
       if (onlyDelayed !== true || dueMs > clusterTimeMs) this.#dueMs.delete(id);
     const wanted = [...this.#dueMs.keys()].join();
-    const { items } = listQueueItems(state, DELAYING, 0, before + 1, false);
+    const { items } = listQueueItems(state, DELAYING, 0, before + 1);
     const found = items.map(({ id }) => id).join();
     if (found !== wanted) this.#fail(`a purge left the items [${found}], not [${wanted}]`);
     if (items.length > 0 && items.length < before)

@@ -19,7 +19,7 @@ const claim = (lease: string, limit: number): Command => ({
   limit,
   asksAgain: false,
 });
-const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000, false).items;
+const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000).items;
 
 /** A process that is started again each time that it dies, with room for five items. */
 function crashing(driver: Driver, deadly: string): void {

@@ -13,7 +13,7 @@ test("labels count towards the state, a page and a claim", () => {
   const driver = new Driver({ maxStateBytes: 40_000, maxRangeBytes: 12_000 });
   expect(driver.do(push(5))).toMatchObject({ code: "QUEUE_FULL" });
   expect(driver.do(push(3)).kind).toBe("pushed");
-  expect(listQueueItems(driver.machine.state, "q", 0, 9, false).items).toHaveLength(2);
+  expect(listQueueItems(driver.machine.state, "q", 0, 9).items).toHaveLength(2);
   const claim = { name: "q", lease: { id: "a", ttlMs: 5_000 }, limit: 9, asksAgain: false };
   expect(driver.do({ kind: "queue.claim", ...claim })).toMatchObject({ count: 2 });
 });

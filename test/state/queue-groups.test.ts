@@ -1,6 +1,6 @@
 /** The reads of groups take many steps, between which the queue changes. */
 import { expect, test } from "vitest";
-import { listGroupItems, listGroups } from "../../src/state/index.js";
+import { listGroups, searchItems } from "../../src/state/index.js";
 import { runToEnd } from "../../src/state/steps.js";
 import { Driver } from "./driver.js";
 
@@ -38,7 +38,7 @@ test("the items of a group are found across steps and pages, and only in their q
   for (let round = 0; round < 9; round++) push(driver);
   push(driver, "g", "other");
   const list = (afterId: number, limit: number) =>
-    listGroupItems(driver.machine.state, { name, group: "g0", only: undefined, afterId, limit });
+    searchItems(driver.machine.state, { name, group: "g0", only: undefined, afterId, limit });
   expect([...list(0, 99)]).toHaveLength(2);
   const first = runToEnd(list(0, 6));
   const rest = runToEnd(list(first.items.at(-1)!.id, 3));

@@ -99,7 +99,7 @@ const act: fc.Arbitrary<Act> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ act: one("restore") }) },
 );
 
-const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000, false).items;
+const kept = (driver: Driver) => listQueueItems(driver.machine.state, Q, 0, 1_000).items;
 
 /** The machine and the model side by side; every result must be the same. */
 class Pair {
@@ -359,7 +359,7 @@ test.each(["", "g"])(
         { group },
       ),
     );
-    const ids = listQueueItems(driver.machine.state, Q, 0, 500, false).items.map(({ id }) => id);
+    const ids = listQueueItems(driver.machine.state, Q, 0, 500).items.map(({ id }) => id);
     for (const id of ids.slice(1, -1))
       driver.do({ kind: "queue.purge", name: Q, ids: [id], onlyDead: false });
     for (const value of ["0", "499"]) {
@@ -612,9 +612,7 @@ describe("a transaction", () => {
         { kind: "put", key: "k" },
       ],
     });
-    const ids = listQueueItems(driver.machine.state, "next", 0, 10, false).items.map(
-      ({ id }) => id,
-    );
+    const ids = listQueueItems(driver.machine.state, "next", 0, 10).items.map(({ id }) => id);
     expect(done).toMatchObject({ results: [{}, { ids }, {}, {}, {}] });
     expect(viewWorkQueue(driver.machine.state, Q).counts).toMatchObject({ claimed: 0 });
   });

@@ -166,7 +166,7 @@ function attemptsText({ bytes, workersOf }: Moment, { name }: WorkQueueView): st
 
 /** Describes one item that is waiting for a retry, because "delayed" does not suggest failures. */
 function retryText(state: ReadonlyState, moment: Moment, { name, counts }: WorkQueueView): string {
-  const { items } = listQueueItems(state, name, 0, counts.delayed > 0 ? MAX_SEARCHED : 0, false);
+  const { items } = listQueueItems(state, name, 0, counts.delayed > 0 ? MAX_SEARCHED : 0);
   const item = items.find(one => one.attempt > 0 && stateOf(one) === "delayed");
   if (item === undefined) return "";
   const due = formatDuration(Math.max(0, item.dueMs - moment.nowMs));

@@ -25,12 +25,12 @@ import { SINCE } from "../formats.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { pushWork, WORK } from "../work.js";
 import { applyQueueClaim } from "./claim.js";
+import { applyQueueConfigure } from "./configure.js";
 import { applyQueueDropKeys, dropKeysWork } from "./drop-keys.js";
 import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
 import {
   applyQueueAck,
-  applyQueueConfigure,
   applyQueueExtend,
   applyQueueNack,
   applyQueuePurge,

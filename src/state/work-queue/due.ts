@@ -1,6 +1,7 @@
 /** Handles the deadlines of items and dedupe keys, and ends the private leases of claims. */
 
 import { assert } from "../../base/assert.js";
+import type { DeadlineHeap } from "../../base/deadline-heap.js";
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
@@ -30,78 +31,73 @@ export function endClaimLease(state: ReplicatedState, lease: string): void {
   if (!isUsed) endLeaseWithin(state, lease, { cause: "released" });
 }
 
-/** Handles due items in order of (deadline, queue, id), up to the limit for one entry. */
-export function fireDueItems(state: ReplicatedState): void {
-  const { workQueues, clusterTimeMs: nowMs } = state;
-  const { due } = workQueues;
+/** Handles the deadlines that have passed. The order of the kinds is part of the entry format. */
+export function fireQueueDeadlines(state: ReplicatedState): void {
+  const { workQueues, clusterTimeMs, wallTimeMs } = state;
+  fireDue(state, workQueues.due, clusterTimeMs, itemOrKeyDue);
+  fireDue(state, workQueues.dueByWall, wallTimeMs, timedItemDue);
+  fireDue(state, workQueues.ratesDue, clusterTimeMs, queueRateDue);
+  fireDue(state, workQueues.tenants.ratesDue, clusterTimeMs, tenantRateDue);
+}
+
+/** Handles one kind of deadline in order of (time, id), up to the limit for one entry. */
+function fireDue<Id extends string | number>(
+  state: ReplicatedState,
+  deadlines: DeadlineHeap<Id>,
+  nowMs: number,
+  fire: (state: ReplicatedState, id: Id) => void,
+): void {
   let changes = 0;
   for (; changes < MAX_CHANGES; changes++) {
-    const key = due.popDue(nowMs);
-    if (key === undefined) break;
-    const item = workQueues.items.get(key);
-    if (item === undefined) {
-      dedupeTimeOver(state, key.slice(1));
-      continue;
-    }
-    const queue = workQueues.ofItem(item);
-    if (item.token > 0) {
-      reportLostClaim(state, queue, item, "overdue");
-      fail(state, queue, item, { ...LOST, lost: "expired" });
-      endClaimLease(state, item.lease);
-    } else {
-      endDelay(state, queue, item, "due");
-    }
+    const id = deadlines.popDue(nowMs);
+    if (id === undefined) break;
+    fire(state, id);
   }
   state.applying.spend(changes * WORK.change);
 }
 
-/**
- * Releases the items whose wall-clock time has come, in order of (time, queue, id), up to the limit
- * for one entry. An item stays released if the wall clock later goes back.
- */
-export function fireTimedItems(state: ReplicatedState): void {
-  const { workQueues, wallTimeMs } = state;
-  let changes = 0;
-  for (; changes < MAX_CHANGES; changes++) {
-    const key = workQueues.dueByWall.popDue(wallTimeMs);
-    if (key === undefined) break;
-    const item = workQueues.items.get(key);
-    assert(item !== undefined, "only an existing item waits for a time");
-    const queue = workQueues.ofItem(item);
+function itemOrKeyDue(state: ReplicatedState, key: string): void {
+  const item = state.workQueues.items.get(key);
+  if (item === undefined) {
+    dedupeTimeOver(state, key.slice(1));
+    return;
+  }
+
+  const queue = state.workQueues.ofItem(item);
+  if (item.token > 0) {
+    reportLostClaim(state, queue, item, "overdue");
+    fail(state, queue, item, { ...LOST, lost: "expired" });
+    endClaimLease(state, item.lease);
+  } else {
     endDelay(state, queue, item, "due");
   }
-  state.applying.spend(changes * WORK.change);
 }
 
-/** Drops the claims that no longer count against a rate limit, and wakes the waiting workers. */
-export function fireRateLimits(state: ReplicatedState): void {
-  const { workQueues, clusterTimeMs } = state;
-  let changes = 0;
-  for (; changes < MAX_CHANGES; changes++) {
-    const number = workQueues.ratesDue.popDue(clusterTimeMs);
-    if (number === undefined) break;
-    const queue = workQueues.ofItem({ queue: number });
-    dropOldClaims(state, queue);
-    wakeWorkers(state, queue);
-  }
-  state.applying.spend(changes * WORK.change);
+/** The item stays released if the wall clock later goes back. */
+function timedItemDue(state: ReplicatedState, key: string): void {
+  const item = state.workQueues.items.get(key);
+  assert(item !== undefined, "only an existing item waits for a time");
+  endDelay(state, state.workQueues.ofItem(item), item, "due");
 }
 
-/** Like `fireRateLimits`, for tenants. A tenant without items is deleted with its last claim. */
-export function fireTenantRates(state: ReplicatedState): void {
-  const { workQueues, clusterTimeMs } = state;
-  const { tenants } = workQueues;
-  let changes = 0;
-  for (; changes < MAX_CHANGES; changes++) {
-    const tenant = tenants.get(tenants.ratesDue.popDue(clusterTimeMs) ?? 0);
-    if (tenant === undefined) break;
-    const queue = workQueues.ofItem(tenant.record);
-    tenants.dropOldClaims(queue, tenant);
-    wakeWorkers(state, queue);
-  }
-  state.applying.spend(changes * WORK.change);
+function queueRateDue(state: ReplicatedState, number: number): void {
+  const queue = state.workQueues.ofItem({ queue: number });
+  dropOldClaims(state, queue);
+  wakeWorkers(state, queue);
 }
 
+/** A tenant without items is deleted with its last claim. */
+function tenantRateDue(state: ReplicatedState, number: number): void {
+  const { tenants } = state.workQueues;
+  const tenant = tenants.get(number);
+  assert(tenant !== undefined, "a tenant exists while claims count against its rate");
+
+  const queue = state.workQueues.ofItem(tenant.record);
+  tenants.dropOldClaims(queue, tenant);
+  wakeWorkers(state, queue);
+}
+
+/** Drops the claims that no longer count against the queue's rate limit. */
 export function dropOldClaims(state: ReplicatedState, queue: WorkQueue): void {
   if (queue.record.recentClaims.length === 0) return;
   const { workQueues, clusterTimeMs: nowMs } = state;

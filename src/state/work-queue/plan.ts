@@ -23,7 +23,7 @@ import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
 import { inTenant, itemBytes, NO_NUMBERS, numbersBytes, type QueueItem } from "./item.js";
 import { reportBacklog } from "./reports.js";
-import { DEFAULT_SETTINGS } from "./settings.js";
+import { DEFAULT_SETTINGS, MAX_DELAY_MS } from "./settings.js";
 import { queuesShare } from "./share.js";
 import type { ClaimRef, PushedItem, QueueStep } from "./step-codec.js";
 import { TenantPlan } from "./tenants/push-plan.js";
@@ -34,7 +34,6 @@ import type { WorkQueue } from "./work-queue.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 const MAX_PUSHED = 1_000;
-export const MAX_DELAY_MS = 31_622_400_000;
 const MAX_DEDUPE_MS = 604_800_000;
 const DEDUPE_MS = 600_000;
 

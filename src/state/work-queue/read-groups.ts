@@ -5,14 +5,12 @@
 
 import { ByteBudget } from "../byte-budget.js";
 import type { ObservedState } from "../observed-state.js";
-import { itemBytes, itemKey, joinedMs, type QueueItem, stateOf } from "./item.js";
+import { joinedMs, type QueueItem } from "./item.js";
 import type { DeadItems } from "./observed/deaths.js";
-import type { QueueItemList } from "./read.js";
-import { labelOf } from "./tenants/tenant-table.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
+import { Worst } from "./worst.js";
 
 const GROUPS_PER_STEP = 250;
-const ITEMS_PER_STEP = 4_000;
 /** Limits the search for a group's second item, because purged items leave their ids behind. */
 const MAX_STALE_IDS = 8;
 /** Includes the name of the worker. */
@@ -120,68 +118,20 @@ export function* listGroups(
   return { groups: groups.sort(worstFirst), total };
 }
 
-/** Keeps at most twice `limit` groups in memory. `others` counts the groups that were dropped. */
+/** `others` counts the groups that were dropped. */
 function* worstGroups(
   state: ObservedState,
   queue: WorkQueue,
   limit: number,
 ): Generator<void, { readonly names: readonly string[]; readonly others: number }, undefined> {
-  let kept: Ranked[] = [];
-  let cutoff: Ranked | undefined;
+  const worst = new Worst(limit, worstFirst);
   let examined = 0;
   let total = 0;
   for (const group of allGroups(state, queue)) {
     if (++examined % GROUPS_PER_STEP === 0) yield;
     if (group === null) continue;
     total++;
-    if (cutoff !== undefined && worstFirst(group, cutoff) > 0) continue;
-    if (kept.push(group) < 2 * limit) continue;
-    kept = kept.sort(worstFirst).slice(0, limit);
-    cutoff = kept.at(-1);
+    worst.add(group);
   }
-  kept = kept.sort(worstFirst).slice(0, limit);
-  // A group that became empty between two steps may have been examined twice.
-  return { names: [...new Set(kept.map(({ name }) => name))], others: total - kept.length };
-}
-
-export interface GroupItemsQuery {
-  readonly name: string;
-  readonly group: string | undefined;
-  /** Matches the label, so that items from before tenants were turned on are found too. */
-  readonly tenant?: { readonly label: string; readonly name: string } | undefined;
-  readonly only: "dead" | "delayed" | undefined;
-  readonly afterId: number;
-  readonly limit: number;
-}
-
-/**
- * Lists the items of a group or a tenant in order of id. The whole queue is searched, because an
- * index of all items by group would make every push more expensive.
- */
-export function* listGroupItems(
-  { workQueues, limits }: ObservedState,
-  { name, group, tenant, only, afterId, limit }: GroupItemsQuery,
-): Generator<void, QueueItemList, undefined> {
-  const queue = workQueues.get(name);
-  const items: QueueItem[] = [];
-  if (queue === undefined) return { items, more: false };
-  const budget = new ByteBudget(limits.maxRangeBytes);
-  const to = itemKey(queue.number, workQueues.counter + 1);
-  const index = workQueues[only ?? "items"];
-  let from = index.firstKey(itemKey(queue.number, afterId + 1), to);
-  while (from !== undefined) {
-    const next = workQueues.items.keyAt(workQueues.items.rank(from) + ITEMS_PER_STEP) ?? to;
-    const end = next < to ? next : to;
-    const isWanted = (item: QueueItem): boolean =>
-      (group === undefined || item.group === group) &&
-      (tenant === undefined || labelOf(item.labels, tenant.label) === tenant.name) &&
-      (only === undefined || stateOf(item) === only);
-    for (const item of workQueues.items.values(from, end).filter(isWanted)) {
-      if (items.length >= limit || !budget.take(itemBytes(item))) return { items, more: true };
-      items.push(item);
-    }
-    from = index.firstKey(end, to);
-    if (from !== undefined) yield;
-  }
-  return { items, more: false };
+  return { names: worst.names(), others: Math.max(0, total - limit) };
 }

@@ -1,16 +1,17 @@
 /** Reads of work queues and their items. Lists are limited to what fits in a response. */
 
-import { ByteBudget, type Page, pageByName } from "../byte-budget.js";
+import { type Page, pageByName } from "../byte-budget.js";
 import type { ObservedState } from "../observed-state.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import type { ClaimedResult } from "./declarations.js";
-import { type ItemState, itemBytes, itemKey, noItems, type QueueItem } from "./item.js";
+import { type ItemState, itemKey, noItems, type QueueItem } from "./item.js";
 import type { DeadItems } from "./observed/deaths.js";
 import { awaitsRetry } from "./observed/waits.js";
+import { type QueuePause } from "./pause.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
-import type { QueuePause, WorkQueue } from "./work-queue.js";
+import type { WorkQueue } from "./work-queue.js";
 
 export interface WorkQueueView {
   readonly name: string;
@@ -41,11 +42,6 @@ export interface WorkQueueView {
 
 export interface WorkQueueList {
   readonly queues: readonly WorkQueueView[];
-  readonly more: boolean;
-}
-
-export interface QueueItemList {
-  readonly items: readonly QueueItem[];
   readonly more: boolean;
 }
 
@@ -154,36 +150,6 @@ export function listWorkQueues(state: ObservedState, ...page: Page): WorkQueueLi
     QUEUE_BYTES,
   );
   return { queues: found.map(({ name }) => viewWorkQueue(state, name)), more };
-}
-
-/** Lists the items with ids above `after`, in order of id. */
-export function listQueueItems(
-  state: ReadonlyState,
-  name: string,
-  after: number,
-  limit: number,
-  onlyDead: boolean,
-  onlyDelayed = false,
-): QueueItemList {
-  const { workQueues } = state;
-  const queue = workQueues.get(name);
-  const items: QueueItem[] = [];
-  if (queue === undefined) return { items, more: false };
-  const budget = new ByteBudget(state.limits.maxRangeBytes);
-  let more = false;
-  const visit = (key: string): boolean => {
-    const item = workQueues.items.get(key);
-    if (item === undefined) return true;
-    more = items.length >= limit || !budget.take(itemBytes(item));
-    if (!more) items.push(item);
-    return !more;
-  };
-  const from = itemKey(queue.number, after + 1);
-  const to = itemKey(queue.number + 1, 0);
-  if (onlyDead) workQueues.dead.scan(from, to, visit);
-  else if (onlyDelayed) workQueues.delayed.scan(from, to, visit);
-  else workQueues.items.scan(from, to, visit);
-  return { items, more };
 }
 
 /** A claim on an item, with the queue's name, the item's id and the claim's token. */

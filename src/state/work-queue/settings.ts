@@ -26,6 +26,9 @@ export interface QueueSettings {
   readonly rateWindowMs?: number;
 }
 
+/** The longest delay, backoff or window: 366 days. It is part of the log entry format. */
+export const MAX_DELAY_MS = 31_622_400_000;
+
 /** The defaults affect the results of commands, so they are part of the log entry format. */
 export const DEFAULT_SETTINGS: QueueSettings = {
   maxAttempts: 10,

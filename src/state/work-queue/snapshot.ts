@@ -9,11 +9,12 @@ import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
 import { inTenant, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
+import { pauseRecord } from "./pause.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import { readTenant, tenantConfigRecord, writeTenant } from "./tenants/snapshot.js";
 import { SHARED } from "./tenants/tenant.js";
-import { pauseRecord, type QueueRecord } from "./work-queue.js";
+import { type QueueRecord } from "./work-queue.js";
 import type { TakenKey } from "./work-queues.js";
 
 /** Follows the rate limit of a queue that has a limit. */

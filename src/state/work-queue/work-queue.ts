@@ -3,10 +3,9 @@
  * item is next in each group. The snapshot loader rebuilds the index from the items.
  */
 
-import { count, type Of, struct } from "../command/field.js";
-import { storedText } from "../snapshot/fields.js";
 import { ClaimOrder } from "./claim-order.js";
 import { noItems, type QueueItem } from "./item.js";
+import { type QueuePause } from "./pause.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
@@ -25,21 +24,6 @@ export interface QueueRecord extends Rated {
   readonly tookRetry: boolean;
   readonly tenantConfig: TenantConfig | null;
 }
-
-/**
- * Records who paused a queue and why. Unknown values are "". The record is immutable and only
- * informational.
- */
-export const pauseRecord = struct({
-  /** The cluster time at which the queue was paused. */
-  atMs: count,
-  by: storedText,
-  why: storedText,
-});
-export type QueuePause = Of<typeof pauseRecord>;
-
-export const pauseBytes = (pause: QueuePause | null): number =>
-  pause === null ? 0 : pause.by.length + pause.why.length;
 
 /** A FIFO queue of item ids. */
 export class IdQueue {

@@ -7,11 +7,12 @@ import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import type { QueueObserver } from "./observer.js";
+import { pauseBytes, type QueuePause } from "./pause.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
 import { TenantTable } from "./tenants/tenant-table.js";
-import { IdQueue, pauseBytes, type QueuePause, type QueueRecord, WorkQueue } from "./work-queue.js";
+import { IdQueue, type QueueRecord, WorkQueue } from "./work-queue.js";
 
 /** A dedupe key that is taken. Immutable. */
 export interface TakenKey {
@@ -167,6 +168,18 @@ export class WorkQueues {
 
   item(queue: WorkQueue, id: number): QueueItem | undefined {
     return this.items.get(itemKey(queue.number, id));
+  }
+
+  /** Visits the items from `fromId` on, in order of id, until `visit` returns false. */
+  scanItems(
+    { number }: WorkQueue,
+    only: "dead" | "delayed" | null,
+    fromId: number,
+    visit: (item: QueueItem) => boolean,
+  ): void {
+    const [from, to] = [itemKey(number, fromId), itemKey(number + 1, 0)];
+    if (only === null) this.items.scan(from, to, (_key, item) => visit(item));
+    else this[only].scan(from, to, key => visit(this.items.get(key) as QueueItem));
   }
 
   claimed(token: number): QueueItem | undefined {

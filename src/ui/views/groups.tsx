@@ -1,4 +1,5 @@
 /** The worst groups of a queue, and the view of one group. */
+
 import type { QueueGroup } from "holdfast-client";
 import { useState } from "preact/hooks";
 import { ActionButton } from "../actions/dialog.js";
@@ -8,6 +9,7 @@ import { go } from "../route.js";
 import { useSlowRead } from "../slow-read.js";
 import { asText, countText, numberText, type Text } from "../words.js";
 import { GroupLink, ItemLink, Items } from "./items.js";
+import { ShowMore } from "./list.js";
 
 const FEW = 10;
 const MANY = 200;
@@ -115,16 +117,11 @@ export function Groups({ name }: { readonly name: string }) {
           <>
             <GroupTable name={name} groups={groups} />
             {total > groups.length && (
-              <div class="row pager">
-                <span class="soft">
-                  {groups.length} of {countText(total, "group")}
-                </span>
-                {limit === FEW && (
-                  <button type="button" onClick={() => setLimit(MANY)}>
-                    Show more
-                  </button>
-                )}
-              </div>
+              <ShowMore
+                shown={groups.length}
+                total={countText(total, "group")}
+                onMore={limit === FEW ? () => setLimit(MANY) : null}
+              />
             )}
           </>
         )}

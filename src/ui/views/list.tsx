@@ -88,3 +88,25 @@ export const NamePager = ({ view, search, after, next }: NamePagerProps) =>
 /** Shows a note if a list without pagination has been truncated. */
 export const More = ({ more }: { readonly more: boolean }) =>
   more ? <p class="soft">The list is truncated. Use the filter to narrow it.</p> : null;
+
+interface ShowMoreProps {
+  readonly shown: number;
+  /** The size of the whole list, with its noun. */
+  readonly total: string;
+  /** Null if the list cannot be extended further. */
+  readonly onMore: (() => void) | null;
+}
+
+/** The footer of a list that shows only its worst entries. */
+export const ShowMore = ({ shown, total, onMore }: ShowMoreProps) => (
+  <div class="row pager">
+    <span class="soft">
+      {shown} of {total}
+    </span>
+    {onMore !== null && (
+      <button type="button" onClick={onMore}>
+        Show more
+      </button>
+    )}
+  </div>
+);

@@ -1,4 +1,5 @@
 /** The tenants of a queue: their default limits, the longest waits and a search by name. */
+
 import { useState } from "preact/hooks";
 import { ActionButton } from "../actions/dialog.js";
 import { mayConfigure } from "../actions/queue-actions.js";
@@ -9,6 +10,7 @@ import { go } from "../route.js";
 import { useRepeated } from "../slow-read.js";
 import { limitTexts, type Tenant, type TenantListing } from "../tenant-text.js";
 import { countText } from "../words.js";
+import { ShowMore } from "./list.js";
 import { TenantTable } from "./tenant-table.js";
 
 const FEW = 10;
@@ -94,16 +96,11 @@ export function Tenants({
               </Empty>
             )}
             {more && (
-              <div class="row pager">
-                <span class="soft">
-                  {tenants.length} of {countText(total, "tenant")}
-                </span>
-                {limit === FEW && (
-                  <button type="button" onClick={() => setLimit(MANY)}>
-                    Show more
-                  </button>
-                )}
-              </div>
+              <ShowMore
+                shown={tenants.length}
+                total={countText(total, "tenant")}
+                onMore={limit === FEW ? () => setLimit(MANY) : null}
+              />
             )}
           </>
         )}

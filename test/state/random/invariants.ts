@@ -37,7 +37,7 @@ export function wrongPartitions({ state }: StateMachine, name: string): string |
 }
 
 export function wrongQueue(machine: StateMachine, name: string): string | null {
-  const { items } = listQueueItems(machine.state, name, 0, ALL, false);
+  const { items } = listQueueItems(machine.state, name, 0, ALL);
   const counts = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
   for (const item of items) {
     counts[stateOf(item)]++;

@@ -98,7 +98,7 @@ export class Subjects {
 
   claim = (): ClaimRef => {
     const claimed = NAMES.flatMap(queue =>
-      listQueueItems(this.#machine().state, queue, 0, 20, false).items.flatMap(({ token }) =>
+      listQueueItems(this.#machine().state, queue, 0, 20).items.flatMap(({ token }) =>
         token > 0 ? [{ queue, token }] : [],
       ),
     );
@@ -109,7 +109,13 @@ export class Subjects {
 
   /** Of items in this queue; none: all are meant. */
   items = (queue: string): number[] => {
-    const found = listQueueItems(this.#machine().state, queue, 0, 20, this.dice.in(2)).items;
+    const found = listQueueItems(
+      this.#machine().state,
+      queue,
+      0,
+      20,
+      this.dice.in(2) ? "dead" : undefined,
+    ).items;
     return this.dice.in(2) ? [] : [...new Set(found.slice(0, 2).map(({ id }) => id))];
   };
 }

@@ -48,7 +48,7 @@ export class QueueCommands {
   }
 
   #items(name: string) {
-    return listQueueItems(this.log.state, name, 0, 100, false).items;
+    return listQueueItems(this.log.state, name, 0, 100).items;
   }
 
   #token(name: string): number {

@@ -85,7 +85,7 @@ export function* lostClaims(
   const kept = new Set(claimsOf(now.state, lease).map(({ token }) => token));
   for (const { queue, id, token } of claimsOf(before.state, lease)) {
     if (kept.has(token)) continue;
-    const isThere = listQueueItems(now.state, queue, id - 1, 1, false).items[0]?.id === id;
+    const isThere = listQueueItems(now.state, queue, id - 1, 1).items[0]?.id === id;
     yield { queue, token, lease, reason: isThere ? "overdue" : "deleted" };
   }
 }

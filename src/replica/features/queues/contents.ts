@@ -4,12 +4,12 @@ import {
   type GroupView,
   type IssuedNumbers,
   type ItemState,
-  listGroupItems,
   listGroups,
   listQueueItems,
   type QueueItem,
   type QueueItemList,
   type Refusal,
+  searchItems,
   stateOf,
   viewGroup,
 } from "../../../state/index.js";
@@ -23,18 +23,17 @@ type Group = ResultOf<"queue.groups">["groups"][number];
 
 export const items: Handler<"queue.items"> = (call, params) => {
   if ((params.group ?? params.tenant) === undefined) itemsOfQueue(call, params);
-  else readInSteps(call, searchItems(call));
+  else readInSteps(call, filteredItems(call));
 };
 
 const itemsOfQueue = reading<"queue.items">(
   ({ core }, { name, afterId = 0, limit = DEFAULT_ITEMS, state }) => {
-    const [isDead, isDelayed] = [state === "dead", state === "delayed"];
-    const found = listQueueItems(core.machine.state, name, afterId, limit, isDead, isDelayed);
+    const found = listQueueItems(core.machine.state, name, afterId, limit, state);
     return pageView(core, found);
   },
 );
 
-function* searchItems({
+function* filteredItems({
   core,
   params,
 }: PendingCall<"queue.items">): Generator<void, ResultOf<"queue.items"> | Refusal, undefined> {
@@ -44,10 +43,7 @@ function* searchItems({
   // An empty list would suggest that the tenant has no items, although labelled items may exist.
   if (params.tenant !== undefined && label === "") return NO_TENANT_LABEL;
   const tenant = params.tenant === undefined ? undefined : { label, name: params.tenant };
-  return pageView(
-    core,
-    yield* listGroupItems(state, { name, group, tenant, only, afterId, limit }),
-  );
+  return pageView(core, yield* searchItems(state, { name, group, tenant, only, afterId, limit }));
 }
 
 const NO_TENANT_LABEL: Refusal = {

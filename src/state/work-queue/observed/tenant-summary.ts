@@ -4,9 +4,9 @@
  */
 
 import type { ObservedState } from "../../observed-state.js";
+import { type QueuePause } from "../pause.js";
 import type { TenantLimits } from "../tenants/limits.js";
 import { type Hold, SHARED, type Tenant } from "../tenants/tenant.js";
-import type { QueuePause } from "../work-queue.js";
 import type { ObservedTenant } from "./observed-tenant.js";
 
 /** A limit is lifted for a moment before every claim, so it explains a wait for this much longer. */

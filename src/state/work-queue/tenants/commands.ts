@@ -8,10 +8,10 @@ import { checkPlainName, invalid, invalidBecause } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
-import { MAX_DELAY_MS } from "../plan.js";
-import { MAX_RATE_LIMIT } from "../rate.js";
+import { changedPause, checkPauseReason, pauseBytes } from "../pause.js";
+import { checkRate } from "../rate.js";
 import { wakeWorkers } from "../transition.js";
-import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
+import { type WorkQueue } from "../work-queue.js";
 import {
   activeLimits,
   areLimitsEqual,
@@ -37,15 +37,10 @@ export const sweepWork = ({ name }: { readonly name: string }, state: ReadonlySt
   (state.workQueues.get(name)?.tenants?.byName.size ?? 0) * WORK.change;
 
 function checkLimits(change: TenantLimits, result: TenantLimits): Refusal | null {
-  const { maxClaimed = 0, maxItems = 0, rateLimit = 0, rateWindowMs } = change;
+  const { maxClaimed = 0, maxItems = 0 } = change;
   if (maxClaimed > MAX_CLAIMED) return invalid("maxClaimed");
   if (maxItems > MAX_ITEMS) return invalid("maxItems");
-  if (rateLimit > MAX_RATE_LIMIT) return invalid("rateLimit");
-  if (rateWindowMs === undefined) return null;
-  if (rateWindowMs === 0 || rateWindowMs > MAX_DELAY_MS) return invalid("rateWindowMs");
-  return result.rateLimit === undefined
-    ? invalidBecause("rateWindowMs", "there is no rate limit; also give rateLimit")
-    : null;
+  return checkRate(change, result.rateLimit === undefined ? "there is no rate limit" : null);
 }
 
 export function applyConfigureTenants(
@@ -55,17 +50,20 @@ export function applyConfigureTenants(
   const { workQueues } = state;
   const refused = checkPlainName(state, command.name);
   if (refused !== null) return refused;
+
   const found = workQueues.get(command.name);
   const before = found?.tenantConfig ?? null;
   const next = command.off === true ? turnedOff(before, command) : turnedOn(state, found, command);
   if (next === null) return { kind: "tenantsConfigured" };
   if ("kind" in next) return next;
+
   // Programs set the same defaults at every start, which must not visit the tenants.
   const visitsTenants = before !== null && !haveEqualRules(before, next);
   const full =
     (before === null ? checkFirstRoom(state, command.name) : null) ??
     (visitsTenants ? state.applying.take(sweepWork(command, state)) : null);
   if (full !== null) return full;
+
   const queue = workQueues.open(command.name);
   workQueues.setTenantConfig(queue, next);
   workQueues.tenants.open(queue, SHARED);
@@ -112,6 +110,7 @@ function turnedOn(
     const problem = `the queue has tenants of the label ${before?.label}; turn tenants off, and retry when their items have finished or been purged`;
     return invalidBecause("label", problem);
   }
+
   const defaults = changedLimits(before?.defaults ?? NO_LIMITS, command.limits);
   const returnDelaysTenant = command.returnDelaysTenant ?? before?.returnDelaysTenant ?? false;
   return (
@@ -138,6 +137,7 @@ function* applyToAll(
     workQueues.tenants.configure(queue, tenant, isOn ? tenant.record : UNLIMITED);
     if (++visited % TENANTS_PER_STEP === 0) yield;
   }
+
   workQueues.tenants.finishTurningOff(queue);
   wakeWorkers(state, queue);
   workQueues.closeIfUnused(queue);
@@ -146,23 +146,25 @@ function* applyToAll(
 
 export function applyLimitTenant(state: ReplicatedState, command: Limit): CommandResult {
   const { workQueues, limits } = state;
-  const { name, tenant: tenantName, by = "", why = "" } = command;
+  const { name, tenant: tenantName } = command;
   if (tenantName === SHARED || tenantName.length > limits.maxLabelValueBytes)
     return invalid("tenant");
-  if (by.length > limits.maxOwnerBytes) return invalid("by");
-  if (why.length > limits.maxProgressBytes) return invalid("why");
+  const badReason = checkPauseReason(state, command);
+  if (badReason !== null) return badReason;
   const queue = workQueues.get(name);
   if (queue?.tenantConfig?.isOn !== true || queue.tenants === null)
     return invalidBecause(
       "tenant",
       "the queue has no tenants; turn them on first by naming their label",
     );
+
   const { defaults } = queue.tenantConfig;
   const before = queue.tenants.byName.get(tenantName)?.record;
   const kept = command.clear === true ? NO_LIMITS : (before?.exception ?? NO_LIMITS);
   const changed = changedLimits(kept, command.limits, defaults);
   const exception = areLimitsEqual(changed, NO_LIMITS) ? null : changed;
-  const pause = pauseOf(state, before?.pause ?? null, command);
+  const pause = changedPause(state, before?.pause ?? null, command.paused, command);
+
   const isStored = before !== undefined || exception !== null || pause !== null;
   const pauseGrowth = pauseBytes(pause) - pauseBytes(before?.pause ?? null);
   const refused =
@@ -171,6 +173,7 @@ export function applyLimitTenant(state: ReplicatedState, command: Limit): Comman
       ? checkNewTenant(state, queue, tenantName, pauseGrowth)
       : checkRoom(state, "setup", pauseGrowth));
   if (refused !== null) return refused;
+
   if (isStored) {
     const tenant = workQueues.tenants.open(queue, tenantName);
     workQueues.tenants.configure(queue, tenant, { exception, pause });
@@ -193,14 +196,4 @@ function checkNewTenant(
   if ((tenants?.byName.size ?? 0) >= MAX_TENANTS)
     return refuse("STATE_FULL", { limit: MAX_TENANTS, of: "tenants" });
   return checkRoom(state, "overhead", tenantBytes(name) + SURCHARGE.tenant + pauseGrowth);
-}
-
-/** If the tenant is already paused and the command gives no reason, the original reason is kept. */
-function pauseOf(
-  { clusterTimeMs }: ReplicatedState,
-  before: QueuePause | null,
-  { paused, by = "", why = "" }: Limit,
-): QueuePause | null {
-  if (paused !== true) return paused === false ? null : before;
-  return before !== null && by === "" && why === "" ? before : { atMs: clusterTimeMs, by, why };
 }

@@ -6,8 +6,10 @@ import type { ObservedState } from "../../observed-state.js";
 import type { ReadonlyState } from "../../replicated-state.js";
 import { type ItemState, noItems } from "../item.js";
 import type { ObservedTenant } from "../observed/observed-tenant.js";
+import { pauseBytes, type QueuePause } from "../pause.js";
 import { limitedUntilMs } from "../rate.js";
-import { pauseBytes, type QueuePause, type WorkQueue } from "../work-queue.js";
+import { type WorkQueue } from "../work-queue.js";
+import { Worst } from "../worst.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
 import { type Hold, SHARED, type Tenant, type TenantRecord, tenantKey } from "./tenant.js";
 import { tenantBytes } from "./tenant-table.js";
@@ -126,15 +128,13 @@ interface Ranked {
 const worstFirst = (a: Ranked, b: Ranked): number =>
   a.sinceMs - b.sinceMs || b.size - a.size || (a.name < b.name ? -1 : 1);
 
-/** Keeps at most twice `count` tenants in memory. */
 function* worstNames(
   { observed }: ObservedState,
   queue: WorkQueue,
   count: number,
 ): Generator<void, string[], undefined> {
   const all = queue.tenants?.byName ?? new Map<string, Tenant>();
-  let kept: Ranked[] = [];
-  let cutoff: Ranked | undefined;
+  const worst = new Worst(count, worstFirst);
   // New tenants are appended to the map, so the loop needs a bound to finish on a busy queue.
   let left = all.size;
   for (const [name, tenant] of all) {
@@ -145,13 +145,9 @@ function* worstNames(
       size: tenant.size,
     };
     if (left % TENANTS_PER_STEP === TENANTS_PER_STEP - 1) yield;
-    if (cutoff !== undefined && worstFirst(ranked, cutoff) > 0) continue;
-    if (kept.push(ranked) < 2 * count) continue;
-    kept = kept.sort(worstFirst).slice(0, count);
-    cutoff = kept.at(-1);
+    worst.add(ranked);
   }
-  // A tenant that was deleted and created between two steps may have been examined twice.
-  return [...new Set(kept.sort(worstFirst).map(({ name }) => name))].slice(0, count);
+  return worst.names();
 }
 
 /** Lists tenants in order of name after `after`, or without `after` the longest wait first. */

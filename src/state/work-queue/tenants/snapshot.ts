@@ -1,11 +1,12 @@
 /** Encodes the settings of tenants and their records. `WORK_QUEUES` stores both. */
+
 import type { Reader, Writer } from "../../../base/codec.js";
 import { flagged, flags, list, struct, yesOrNo } from "../../command/field.js";
 import { storedText } from "../../snapshot/fields.js";
 import { readText } from "../../snapshot/format.js";
 import type { ReadField } from "../../snapshot/section.js";
+import { pauseRecord } from "../pause.js";
 import { batchRecord, NO_RATE } from "../rate.js";
-import { pauseRecord } from "../work-queue.js";
 import { tenantLimits } from "./declarations.js";
 import type { TenantRecord } from "./tenant.js";
 import { MAX_TENANT_BATCHES } from "./tenant-table.js";

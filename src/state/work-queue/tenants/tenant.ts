@@ -1,9 +1,10 @@
 /** One tenant of a work queue: its stored record, and the data that is derived from its items. */
+
 import { eightBytes } from "../../kv/number-key.js";
 import type { ClaimOrder } from "../claim-order.js";
 import { noItems } from "../item.js";
+import { type QueuePause } from "../pause.js";
 import { type ClaimBatch, capacityOf, type Rated } from "../rate.js";
-import type { QueuePause } from "../work-queue.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
 
 /** The name of the tenant of all items that were pushed without a tenant. It has no limits. */

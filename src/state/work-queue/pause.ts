@@ -1,0 +1,45 @@
+/** The pause of a queue or a tenant. */
+import { count, type Of, struct } from "../command/field.js";
+import type { Refusal } from "../command/result.js";
+import { invalid } from "../kv/check.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import { storedText } from "../snapshot/fields.js";
+
+/**
+ * Records who paused a queue and why. Unknown values are "". The record is immutable and only
+ * informational.
+ */
+export const pauseRecord = struct({
+  /** The cluster time at which the queue was paused. */
+  atMs: count,
+  by: storedText,
+  why: storedText,
+});
+export type QueuePause = Of<typeof pauseRecord>;
+
+export const pauseBytes = (pause: QueuePause | null): number =>
+  pause === null ? 0 : pause.by.length + pause.why.length;
+
+interface Reason {
+  readonly by?: string;
+  readonly why?: string;
+}
+
+export function checkPauseReason(
+  { limits }: ReplicatedState,
+  { by = "", why = "" }: Reason,
+): Refusal | null {
+  if (by.length > limits.maxOwnerBytes) return invalid("by");
+  return why.length > limits.maxProgressBytes ? invalid("why") : null;
+}
+
+/** Pausing again without a reason keeps the original reason. */
+export function changedPause(
+  { clusterTimeMs }: ReplicatedState,
+  before: QueuePause | null,
+  paused: boolean | undefined,
+  { by = "", why = "" }: Reason,
+): QueuePause | null {
+  if (paused !== true) return paused === false ? null : before;
+  return before !== null && by === "" && why === "" ? before : { atMs: clusterTimeMs, by, why };
+}
