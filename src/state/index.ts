@@ -83,6 +83,7 @@ export { type Cause, Change } from "./watch/change.js";
 export * from "./watch/cursor.js";
 export { ENTRY_WORK } from "./work.js";
 export type * from "./work-queue/declarations.js";
+export { checkQueueInvariants } from "./work-queue/invariants.js";
 export { type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
 export type { DeadItems } from "./work-queue/observed/deaths.js";
 export * from "./work-queue/observed/read-affected.js";

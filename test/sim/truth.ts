@@ -9,6 +9,7 @@ import {
   type ClaimEnd,
   type Command,
   type CommandResult,
+  checkQueueInvariants,
   claimedItems,
   type EndReason,
   type Grant,
@@ -225,6 +226,9 @@ export class Truth implements MachineOutput, Conditions {
     this.#size.entryOver();
     this.#turns.look();
     this.tenants.entryOver(this.machine.clusterTimeMs);
+    // Larger queues are checked less often, so that the cost of an entry stays constant.
+    const { state } = this.machine;
+    if (index % (1 + (state.workQueues.items.size >> 2)) === 0) checkQueueInvariants(state);
     this.claimTimes.sawTime(this.machine.wallTimeMs);
   }
 

@@ -23,6 +23,14 @@ export class ReadyItems {
   /** Created on demand, because it would be a large part of a small queue's memory. */
   #returned: DeadlineHeap<number> | null = null;
 
+  get size(): number {
+    return this.#ids.length - this.#first - this.#gone + (this.#returned?.size ?? 0);
+  }
+
+  has(id: number, rank: number): boolean {
+    return this.#returned?.deadlineOf(id) === rank || this.#ids[this.#indexOf(rank)] === id;
+  }
+
   /** `rank` must be greater than all earlier ranks. */
   add(id: number, rank: number): void {
     this.#ranks.push(rank);
@@ -119,6 +127,14 @@ export class ClaimOrder {
    * memory.
    */
   #retries: ReadyItems | null = null;
+
+  get size(): number {
+    return this.ready.size + (this.#retries?.size ?? 0);
+  }
+
+  has({ id, rank, retryRank }: QueueItem): boolean {
+    return retryRank > 0 ? this.#retries?.has(id, retryRank) === true : this.ready.has(id, rank);
+  }
 
   /** Returns the id that is claimed next. `tookRetry` is true if the last claim took a retry. */
   nextId(tookRetry: boolean): number | undefined {

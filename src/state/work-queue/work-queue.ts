@@ -50,6 +50,11 @@ export class IdQueue {
     return this.#ids[this.#gone + offset];
   }
 
+  /** Includes the stale ids. */
+  ids(): number[] {
+    return this.#ids.slice(this.#gone);
+  }
+
   push(id: number): void {
     this.#ids.push(id);
   }

@@ -50,7 +50,7 @@ const LIMITS: readonly Bug[] = [
   },
   {
     name: "tenants: new limits end a pause",
-    file: `${STATE}/tenants/commands.js`,
+    file: `${STATE}/pause.js`,
     find: "paused === false ? null : before",
     replace: "null",
     withinSeeds: 10,
@@ -94,7 +94,7 @@ const TURNS: readonly Bug[] = [
   {
     name: "tenants: the end of a rate window wakes no worker",
     file: `${STATE}/due.js`,
-    find: "tenants.dropOldClaims(queue, tenant);\n        touched.add(queue);",
+    find: "tenants.dropOldClaims(queue, tenant);\n    wakeWorkers(state, queue);",
     replace: "tenants.dropOldClaims(queue, tenant);",
     withinSeeds: 3,
     why: "a throttled tenant's items remain queued while workers wait",
@@ -104,7 +104,7 @@ const TURNS: readonly Bug[] = [
   {
     name: "tenants: resuming a tenant wakes no worker",
     file: `${STATE}/tenants/commands.js`,
-    find: "{ exception, pause });\n        announce(state, queue);",
+    find: "{ exception, pause });\n        wakeWorkers(state, queue);",
     replace: "{ exception, pause });",
     withinSeeds: 5,
     why: "the tenant's items remain queued while workers wait",
@@ -120,7 +120,7 @@ const TURNS: readonly Bug[] = [
       "workQueues.item(queue, queue.groups.get(item.group).first)?.tenant !== item.tenant;",
     withinSeeds: 3,
     why: "items of one group are processed at the same time",
-    by: /of its group had finished/,
+    by: /of its group had finished|of a group are blocked/,
     overrides: TENANTS,
   },
 ];

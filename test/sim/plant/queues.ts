@@ -51,8 +51,8 @@ export const QUEUES: readonly Bug[] = [
   {
     name: "a failed item loses its labels",
     file: `${STATE}/changes.js`,
-    find: "workQueues.put(queue, item, waiting);",
-    replace: "workQueues.put(queue, item, { ...waiting, labels: null });",
+    find: "transition(state, queue, item, waiting);",
+    replace: "transition(state, queue, item, { ...waiting, labels: null });",
     withinSeeds: 10,
     why: "a trace stops at the first retry",
     by: /lost its labels/,
@@ -101,11 +101,11 @@ export const QUEUES: readonly Bug[] = [
   {
     name: "a failed item does not block its group",
     file: `${STATE}/changes.js`,
-    find: "workQueues.put(queue, item, waiting);",
-    replace: "workQueues.put(queue, item, waiting); leaveGroup(state, queue, item);",
+    find: "transition(state, queue, item, waiting);",
+    replace: "transition(state, queue, item, waiting); leaveGroup(state, queue, item);",
     withinSeeds: 5,
     why: "the next item of a group is processed before one that is retried",
-    by: /of one group|was claimed before/,
+    by: /of one group|was claimed before|a group |the groups with/,
     overrides: WORKERS,
   },
   {

@@ -10,7 +10,7 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: a retry keeps its old rank",
     file: `${STATE}/retry.js`,
-    find: "entryFormat < SINCE.alternatingRetries",
+    find: "state.entryFormat < SINCE.alternatingRetries",
     replace: "true",
     withinSeeds: 2,
     why: "throttled groups starve all later groups",
@@ -20,7 +20,7 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: retries alternate before the upgrade is finalized",
     file: `${STATE}/retry.js`,
-    find: "entryFormat < SINCE.alternatingRetries",
+    find: "state.entryFormat < SINCE.alternatingRetries",
     replace: "false",
     withinSeeds: 2,
     why: "a member with the previous release hands out other items",
@@ -30,8 +30,8 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: retries wait for the whole backlog",
     file: `${STATE}/claim-order.js`,
-    find: "tookRetry && this.ready.next",
-    replace: "this.ready.next",
+    find: "return tookRetry ?",
+    replace: "return true ?",
     withinSeeds: 2,
     why: "a backlog starves the retries",
     by: /in the turn of/,
@@ -40,8 +40,8 @@ export const RETRY_TURN_BUGS: readonly Bug[] = [
   {
     name: "turns: retries are served by their old ranks",
     file: `${STATE}/retry.js`,
-    find: ".addRetry(retry);",
-    replace: ".addRetry({ ...retry, retryRank: retry.rank });",
+    find: "retryRank: state.workQueues.next()",
+    replace: "retryRank: item.rank",
     withinSeeds: 5,
     why: "the oldest throttled groups starve the retries of other groups",
     by: /retry \d+ has overtaken/,

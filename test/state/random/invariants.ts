@@ -1,5 +1,6 @@
 /** What must hold at any time, whatever was done. Each function returns what is wrong, or null. */
 import {
+  checkQueueInvariants,
   deadItemsOf,
   inspectLock,
   listGroups,
@@ -38,22 +39,10 @@ export function wrongPartitions({ state }: StateMachine, name: string): string |
 
 export function wrongQueue(machine: StateMachine, name: string): string | null {
   const { items } = listQueueItems(machine.state, name, 0, ALL);
-  const counts = { ready: 0, blocked: 0, delayed: 0, claimed: 0, dead: 0 };
-  for (const item of items) {
-    counts[stateOf(item)]++;
-    if (item.retryRank > 0 && stateOf(item) !== "ready")
-      return `item ${item.id} is among the claimable retries, but is ${stateOf(item)}`;
-    const problem = wrongItem(machine, item);
-    if (problem !== null) return `item ${item.id} ${problem}`;
-  }
-  const said = viewWorkQueue(machine.state, name).counts;
-  for (const state of Object.keys(counts) as (keyof typeof counts)[])
-    if (said[state] !== counts[state]) return `says ${said[state]} ${state}, not ${counts[state]}`;
-  return (
-    wrongGroups(items) ??
-    wrongTenants(machine.state, name, items) ??
-    wrongSummaries(machine, name, items)
-  );
+  const late = items.find(item => isLate(machine, item));
+  if (late !== undefined) return `item ${late.id} has missed its time`;
+  checkQueueInvariants(machine.state);
+  return wrongTenants(machine.state, name, items) ?? wrongSummaries(machine, name, items);
 }
 
 /** Compares the indexes of waits, deaths and groups with a search of all items. */
@@ -85,27 +74,7 @@ function wrongSummaries(
   return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
 }
 
-function wrongItem(machine: StateMachine, item: QueueItem): string | null {
-  const state = stateOf(item);
-  if (state === "claimed" && machine.state.leases.get(item.lease) === undefined)
-    return "is on no live lease";
-  if (state === "blocked" && item.group === "") return "waits for nothing";
-  if (item.atMs > 0) return item.atMs <= machine.wallTimeMs ? "has missed its time" : null;
-  const isOverdue = state === "delayed" && item.dueMs < machine.clusterTimeMs - 1;
-  return isOverdue ? "is overdue" : null;
-}
-
-/** Only the first of a group can be claimed. */
-function wrongGroups(items: readonly QueueItem[]): string | null {
-  const inGroup = items.filter(
-    ({ group, groupPosition, dead, blocks }) =>
-      group !== "" && groupPosition > 0 && (!dead || blocks),
-  );
-  const seen = new Set<string>();
-  for (const item of inGroup.sort((a, b) => a.groupPosition - b.groupPosition)) {
-    const isFirst = !seen.has(item.group);
-    seen.add(item.group);
-    if ((stateOf(item) === "blocked") === isFirst) return `item ${item.id} is out of its turn`;
-  }
-  return null;
+function isLate(machine: StateMachine, item: QueueItem): boolean {
+  if (item.atMs > 0) return item.atMs <= machine.wallTimeMs;
+  return stateOf(item) === "delayed" && item.dueMs < machine.clusterTimeMs - 1;
 }

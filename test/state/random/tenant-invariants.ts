@@ -1,4 +1,4 @@
-/** Compares the indexes of a queue's tenants with a search of all items. */
+/** Compares the limits and waits of a queue's tenants with a search of all items. */
 import type { ObservedState } from "../../../src/state/index.js";
 import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
 import type { Tenant } from "../../../src/state/work-queue/tenants/tenant.js";
@@ -42,12 +42,8 @@ function wrongTenant(
     return "has limits that cannot apply";
   if (name !== "" && own.some(({ labels }) => labels?.[queue.tenantConfig?.label ?? ""] !== name))
     return "contains an item of another tenant";
-  if (own.some(item => item.delaysTenant && stateOf(item) !== "delayed"))
-    return "is delayed by an item that is not delayed";
-  const counts = Object.keys(tenant.counts).map(state => inState(own, state));
-  const wanted = String([counts, own.length, claimableOf(queue, tenant, own), waitOf(own)]);
-  const { size, claimable } = tenant;
-  const found = String([Object.values(tenant.counts), size, claimable, waitingSinceMs]);
+  const wanted = String([claimableOf(queue, tenant, own), waitOf(own)]);
+  const found = String([tenant.claimable, waitingSinceMs]);
   return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
 }
 
@@ -59,7 +55,7 @@ export function wrongTenants(
   const queue = workQueues.get(name);
   if (!queue?.tenants)
     return queue?.tenantConfig || items.some(item => item.tenant) ? "has lost its tenants" : null;
-  const { shared, byName, claimable } = queue.tenants;
+  const { shared, byName } = queue.tenants;
   if (!queue.tenantConfig?.isOn && byName.size === 0) return "keeps tenants that are turned off";
   const all = [shared, ...byName.values()];
   const numberOf = (item: QueueItem) => item.tenant || queue.number;
@@ -68,10 +64,5 @@ export function wrongTenants(
     const problem = wrongTenant(queue, tenant, own, observed.ofTenant(tenant).waitingSinceMs);
     if (problem !== null) return `tenant "${tenant.record.name}" ${problem}`;
   }
-  if (claimable !== all.reduce((sum, one) => sum + one.claimable, 0))
-    return `says that ${claimable} items are claimable`;
-  const [due] = all.filter(one => one.claimable > 0).sort((a, b) => a.record.turn - b.record.turn);
-  const next = items.find(({ id }) => id === queue.nextId);
-  const isRight = next ? numberOf(next) === due?.record.number && stateOf(next) === "ready" : !due;
-  return isRight ? null : `would deliver item ${next?.id} out of its tenant's turn`;
+  return null;
 }
