@@ -8,7 +8,7 @@ export interface ModelItem {
   key: string;
   /** The earliest time at which its dedupe key is free again. */
   keyUntilMs: number;
-  place: number;
+  groupPosition: number;
   rank: number;
   /** The position among the retries of groups, or 0. */
   retryRank: number;
@@ -56,7 +56,7 @@ export class QueueModel {
         continue;
       }
       item.dueMs = 0;
-      if (item.place === 0) item.place = ++this.counter;
+      if (item.groupPosition === 0) item.groupPosition = ++this.counter;
       else this.#retry(item);
       this.#offer();
     }
@@ -75,7 +75,7 @@ export class QueueModel {
       group,
       key,
       keyUntilMs: this.nowMs + keyMs,
-      place: delayMs > 0 ? 0 : id,
+      groupPosition: delayMs > 0 ? 0 : id,
       rank: 0,
       retryRank: 0,
       attempt: 0,
@@ -143,7 +143,7 @@ export class QueueModel {
   requeueDead(): number {
     const dead = this.items.filter(item => item.dead);
     for (const item of dead) {
-      if (!item.blocks) Object.assign(item, { place: ++this.counter, rank: 0 });
+      if (!item.blocks) Object.assign(item, { groupPosition: ++this.counter, rank: 0 });
       Object.assign(item, { dead: false, blocks: false, attempt: 0 });
       this.#offer();
     }
@@ -154,8 +154,8 @@ export class QueueModel {
   requeue(id: number): boolean {
     const item = this.items.find(one => one.id === id && (one.dead || this.#isDelayed(one)));
     if (item === undefined) return false;
-    if (item.dead && !item.blocks) Object.assign(item, { place: ++this.counter, rank: 0 });
-    if (item.place === 0) item.place = ++this.counter;
+    if (item.dead && !item.blocks) Object.assign(item, { groupPosition: ++this.counter, rank: 0 });
+    if (item.groupPosition === 0) item.groupPosition = ++this.counter;
     if (item.dead) item.attempt = 0;
     Object.assign(item, { dead: false, blocks: false, dueMs: 0 });
     this.#offer();
@@ -213,8 +213,10 @@ export class QueueModel {
   /** The first item of each group becomes ready, and stays so. */
   #offer(): void {
     const led = new Set<string>();
-    const standing = this.items.filter(({ place, dead, blocks }) => place > 0 && (!dead || blocks));
-    for (const item of standing.sort((a, b) => a.place - b.place)) {
+    const standing = this.items.filter(
+      ({ groupPosition, dead, blocks }) => groupPosition > 0 && (!dead || blocks),
+    );
+    for (const item of standing.sort((a, b) => a.groupPosition - b.groupPosition)) {
       if (item.group !== "" && led.has(item.group)) continue;
       led.add(item.group);
       if (item.rank === 0) item.rank = ++this.counter;

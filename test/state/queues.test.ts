@@ -209,14 +209,23 @@ class Pair {
     expect(wrongQueue(this.driver.machine, Q)).toBeNull();
     const shown = ({
       id,
-      place,
+      groupPosition,
       rank,
       attempt,
       token,
       dueMs,
       dead,
       blocks,
-    }: QueueModel["items"][0]) => ({ id, place, rank, attempt, token, dueMs, dead, blocks });
+    }: QueueModel["items"][0]) => ({
+      id,
+      groupPosition,
+      rank,
+      attempt,
+      token,
+      dueMs,
+      dead,
+      blocks,
+    });
     expect(kept(this.driver).map(item => shown(item as never))).toEqual(
       this.model.items.map(shown).sort((a, b) => a.id - b.id),
     );
