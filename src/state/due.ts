@@ -51,6 +51,7 @@ export function nextDeadlineMs(state: ReadonlyState, wallMs = state.wallTimeMs):
     isDueNow ? clusterTimeMs : Number.POSITIVE_INFINITY,
     deadlines.nextDeadline(),
     workQueues.due.nextDeadline(),
+    workQueues.expiriesDue.nextDeadline(),
     workQueues.ratesDue.nextDeadline(),
     workQueues.tenants.ratesDue.nextDeadline(),
     access.tokenEnds.nextDeadline(),

@@ -20,10 +20,14 @@ export const WORK = { record: 1, change: 20, move: 50, endedKey: 40, yieldReques
 /** The estimated work of decoding and storing one label of a pushed item. */
 const LABEL_WORK = 8;
 
-export function pushWork(items: readonly { readonly labels?: object }[]): number {
+export function pushWork(
+  items: readonly { readonly labels?: object; readonly dedupeMode?: string }[],
+): number {
   let work = items.length * WORK.change;
-  for (const { labels } of items)
+  for (const { labels, dedupeMode } of items) {
+    if (dedupeMode === "replace") work += WORK.change;
     if (labels !== undefined) work += Object.keys(labels).length * LABEL_WORK;
+  }
   return work;
 }
 

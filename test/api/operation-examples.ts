@@ -272,6 +272,11 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     ],
     [{ name: "q", ids: [0] }],
   ],
+  "queue.find": [[{ name: "q", dedupeKey: "k" }], [{ name: "q" }, { name: "q", dedupeKey: "" }]],
+  "queue.cancel": [
+    [{ name: "q", dedupeKey: "k", includeRunning: true }],
+    [{ name: "q" }, { name: "q", dedupeKey: "" }],
+  ],
   "queue.dropkeys": [
     [{ name: "q" }, { name: "q", by: "ana", why: "tests" }],
     [{}, { name: "" }],

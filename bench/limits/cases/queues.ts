@@ -37,6 +37,23 @@ async function pushKeyed(world: World): Promise<void> {
   }));
 }
 
+const longestKey = (_: World, n: number) => ({
+  name: "keyed",
+  dedupeKey: padded(n, LIMITS.textBytes),
+});
+
+const replacements = (world: World) => ({
+  name: "keyed",
+  items: times(world.scaled(LIMITS.itemsPerPush), n => {
+    const { dedupeKey } = longestKey(world, n);
+    return { value: "", group: dedupeKey, dedupeKey, dedupeMode: "replace" as const };
+  }),
+});
+
+const withLongestKeys = {
+  prepare: async (world: World) => void (await world.call("queue.push", replacements(world))),
+};
+
 const TENANTS = { name: "tenants" };
 
 /** Gives the queue `tenants` 15,000 tenants, which fill half of the queues' share here. */
@@ -56,6 +73,7 @@ const withTenants = {
 export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.push": [
     inState("small", "most labels", labelled),
+    inState("small", "most replacements", replacements),
     inState("small", "most items", world => ({
       name: TEXT,
       items: times(world.scaled(LIMITS.itemsPerPush), () => {
@@ -119,6 +137,8 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     })),
   ],
   "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
+  "queue.find": [inState("items", "longest key", longestKey, withLongestKeys)],
+  "queue.cancel": [inState("items", "longest key", longestKey, withLongestKeys)],
   "queue.dropkeys": [
     inState("small", "longest keys", () => ({ name: "keyed" }), { prepare: pushKeyed }),
   ],

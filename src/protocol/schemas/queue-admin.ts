@@ -56,6 +56,20 @@ const settings = {
   rateWindowMs: Type.Optional(
     count("The window of `rateLimit`; default 1 minute.", 1, LIMITS.queueDelayMaxMs),
   ),
+  keepDeadMs: Type.Optional(
+    count(
+      "Dead items are deleted this long after they died, unless they block a group. At least 10 minutes. Set it to 0 to keep them forever, which is the default.",
+      0,
+      LIMITS.queueDelayMaxMs,
+    ),
+  ),
+  priorityLabel: Type.Optional(
+    Type.String({
+      pattern: "^([A-Za-z0-9][A-Za-z0-9._/-]{0,63})?$",
+      description:
+        "The name of the label that contains an item's priority: `high`, `normal` or `low`. An empty text turns priorities off, which is the default.",
+    }),
+  ),
 };
 const Settings = record(settings, "The settings of a work queue.");
 export const QueueConfigureParams = record({
@@ -70,6 +84,8 @@ export const QueueConfigureParams = record({
   paused: Type.Optional(settings.paused),
   rateLimit: settings.rateLimit,
   rateWindowMs: settings.rateWindowMs,
+  keepDeadMs: settings.keepDeadMs,
+  priorityLabel: settings.priorityLabel,
   by: Type.Optional(
     text("With `paused: true`, a human-readable name of the operator who is pausing the queue."),
   ),
@@ -77,15 +93,35 @@ export const QueueConfigureParams = record({
 });
 export const QueueConfigureResult = record({ settings: Settings });
 
-const queue = {
-  name: QueueName,
-  settings: Settings,
-  tenantSettings: Type.Optional(TenantSettings),
+const counts = {
   ready: count("Items that are waiting for a worker, or for a limit."),
   blocked: count("Items that are waiting for an earlier item of their group."),
   delayed: count("Items whose delay has not passed yet."),
   claimed: count("Items that workers have claimed."),
   dead: count("Items that are no longer retried."),
+};
+const Level = record(
+  {
+    ...counts,
+    waitingMs: Type.Optional(count("The longest current wait of a ready or blocked item.")),
+  },
+  "The items of one priority.",
+);
+
+const queue = {
+  name: QueueName,
+  settings: Settings,
+  tenantSettings: Type.Optional(TenantSettings),
+  ...counts,
+  expired: Type.Optional(
+    count("The number of dead items that `keepDeadMs` has deleted, if any.", 1),
+  ),
+  priorities: Type.Optional(
+    record(
+      { high: Level, normal: Level, low: Level },
+      "Present while priorities are turned on, or high or low items remain.",
+    ),
+  ),
   claimable: Type.Optional(
     count(
       "The ready items that all limits and pauses allow to be claimed now. Absent before release 0.9.0.",
@@ -225,34 +261,39 @@ export const QueueItemsParams = record({
   limit: Type.Optional(Limit),
   consistency: Type.Optional(Consistency),
 });
-export const QueueItemsResult = record({
-  items: Type.Array(
-    record({
-      id: ItemId,
-      state: ItemState,
-      value: Value,
-      group: Type.Optional(Group),
-      labels: Type.Optional(Labels),
-      attempt: count("The number of times that the item has been claimed."),
-      error: Type.Optional(remark("The error message from the last failed attempt.")),
-      crashes: Type.Optional(
-        count(
-          "The number of latest attempts in a row whose workers crashed or lost their leases. `error` is then from an earlier attempt.",
-          1,
-        ),
-      ),
-      owner: Type.Optional(Owner),
-      ageMs: count("How long ago the item was pushed, in cluster time."),
-      sinceMs: count("How long the item has been in this state."),
-      dueInMs: Type.Optional(count("The time until the item's delay or claim expires.")),
-      atMs: Type.Optional(count("The wall-clock time for which a delayed item was pushed.")),
-      numbers: Type.Optional(
-        Type.Array(record({ name: SequenceName, first: First, last: Last }), {
-          description: "The sequence numbers that were allocated to the item.",
-        }),
-      ),
+export const ListedItem = record({
+  id: ItemId,
+  state: ItemState,
+  value: Value,
+  group: Type.Optional(Group),
+  labels: Type.Optional(Labels),
+  dedupeKey: Type.Optional(text("The item's dedupe key, for as long as the item holds it.")),
+  priority: Type.Optional(
+    Type.Union([Type.Literal("high"), Type.Literal("normal"), Type.Literal("low")], {
+      description: "The level that the item got at its push. Present in queues with priorities.",
     }),
   ),
+  attempt: count("The number of times that the item has been claimed."),
+  error: Type.Optional(remark("The error message from the last failed attempt.")),
+  crashes: Type.Optional(
+    count(
+      "The number of latest attempts in a row whose workers crashed or lost their leases. `error` is then from an earlier attempt.",
+      1,
+    ),
+  ),
+  owner: Type.Optional(Owner),
+  ageMs: count("How long ago the item was pushed, in cluster time."),
+  sinceMs: count("How long the item has been in this state."),
+  dueInMs: Type.Optional(count("The time until the item's delay or claim expires.")),
+  atMs: Type.Optional(count("The wall-clock time for which a delayed item was pushed.")),
+  numbers: Type.Optional(
+    Type.Array(record({ name: SequenceName, first: First, last: Last }), {
+      description: "The sequence numbers that were allocated to the item.",
+    }),
+  ),
+});
+export const QueueItemsResult = record({
+  items: Type.Array(ListedItem),
   more: flag("Whether more results are available."),
 });
 

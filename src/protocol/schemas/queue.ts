@@ -52,10 +52,16 @@ const pushed = {
   ),
   dedupeMs: Type.Optional(
     count(
-      "How long the dedupe key stays in use; default 10 minutes. The key always stays in use until a worker claims the item.",
+      "How long the dedupe key stays in use; default 10 minutes, or 0 with `dedupeMode`. The key always stays in use until a worker claims the item.",
       0,
       LIMITS.dedupeMaxMs,
     ),
+  ),
+  dedupeMode: Type.Optional(
+    Type.Union([Type.Literal("untilFinished"), Type.Literal("replace")], {
+      description:
+        "With either mode, the item keeps its dedupe key until it has finished. With `replace`, the push is never a duplicate, and deletes the key's item if that item is waiting.",
+    }),
   ),
 };
 export const QueuePushParams = Type.Union([

@@ -17,6 +17,7 @@ import { LOCK_OPERATIONS } from "./lock.js";
 import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
 import { QUEUE_ADMIN_OPERATIONS } from "./queue-admin.js";
+import { QUEUE_KEY_OPERATIONS } from "./queue-keys.js";
 import { QUEUE_TENANT_OPERATIONS } from "./queue-tenants.js";
 import { RECOVERY_OPERATIONS } from "./recovery.js";
 import { SEQUENCE_OPERATIONS } from "./sequence.js";
@@ -40,6 +41,7 @@ export const OPERATIONS = {
   ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...QUEUE_ADMIN_OPERATIONS,
+  ...QUEUE_KEY_OPERATIONS,
   ...QUEUE_TENANT_OPERATIONS,
   ...SEQUENCE_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,

@@ -2,7 +2,7 @@
 
 import type { GrantRef, PrivateLease } from "../command/command.js";
 import type { Refusal } from "../command/result.js";
-import type { ClaimRef } from "../work-queue/step-codec.js";
+import type { ClaimRef, PushedItem } from "../work-queue/step-codec.js";
 import type { Permissions } from "./permissions.js";
 import { NEED, type Need } from "./verbs.js";
 
@@ -23,6 +23,16 @@ export function firstRefusal<T>(
  */
 export const existingLease = (lease: string | PrivateLease | undefined): string =>
   typeof lease === "string" ? lease : "";
+
+/** A replacement can delete an item, so it needs the permission of a purge. */
+export const pushPermission = (
+  { name, items }: { readonly name: string; readonly items: readonly PushedItem[] },
+  permissions: Permissions,
+): Refusal | null =>
+  permissions.name(
+    items.some(item => item.dedupeMode === "replace") ? NEED.write : NEED.append,
+    name,
+  );
 
 /** Allocating numbers for an item also requires permission to work on that item. */
 export const sequencePermission = (

@@ -22,6 +22,8 @@ export const SURCHARGE = {
   queue: 1_200,
   /** Includes the claims that the tenant's rate can count, and its exception. Since format 9. */
   tenant: 2_200,
+  /** The claim orders of a queue's or tenant's high and low items. Since format 10. */
+  levels: 2_000,
   item: 260,
   group: 200,
   claim: 200,

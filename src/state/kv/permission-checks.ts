@@ -2,7 +2,12 @@
 
 import { unreachable } from "../../base/assert.js";
 import { prefixEnd } from "../../base/byte-string.js";
-import { existingLease, firstRefusal, sequencePermission } from "../access/permission-checks.js";
+import {
+  existingLease,
+  firstRefusal,
+  pushPermission,
+  sequencePermission,
+} from "../access/permission-checks.js";
 import type { Permissions } from "../access/permissions.js";
 import { NEED } from "../access/verbs.js";
 import type { GuardRef, KeySpan, PrivateLease } from "../command/command.js";
@@ -101,7 +106,7 @@ function stepRefusal(step: TxnStep, permissions: Permissions, isDeleting: boolea
       return refused ?? (sequence === undefined ? null : permissions.name(NEED.append, sequence));
     }
     case "push":
-      return permissions.name(NEED.append, step.name);
+      return pushPermission(step, permissions);
     case "ack":
       return permissions.claim({ queue: step.name, token: step.token });
     case "draw":

@@ -7,8 +7,9 @@ import { assert } from "../../base/assert.js";
 import { recordClaim } from "../diagnosis/durations.js";
 import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
-import { inTenant, isInGroup, type QueueItem } from "./item.js";
+import { isInGroup, type QueueItem, withDelay } from "./item.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -105,7 +106,7 @@ export function fail(
   const waiting =
     waitMs === 0
       ? offerRetry(state, queue, item, free)
-      : inTenant({ ...free, dueMs: nowMs + waitMs }, item.tenant ?? 0, delaysTenant);
+      : withDelay(free, nowMs, waitMs, delaysTenant);
   if (waitMs > 0) transition(state, queue, item, waiting);
 
   if (!isReturned) {
@@ -136,22 +137,18 @@ export function endDelay(
       groupPosition: workQueues.next(),
     });
   } else if (why === "due") {
-    offerRetry(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
+    offerRetry(state, queue, item, withDelay(item, sinceMs, 0));
   } else {
-    transition(state, queue, item, inTenant({ ...item, dueMs: 0, sinceMs }, item.tenant ?? 0));
+    transition(state, queue, item, withDelay(item, sinceMs, 0));
   }
 }
 
-/**
- * Removes an item. If the item is done, its dedupe key stays taken for the requested time. If the
- * item was deleted, the key is freed, because the work was never done and the next push with that
- * key must not be ignored.
- */
+/** Removes an item in any state. */
 export function remove(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  why: "done" | "deleted",
+  why: "done" | "deleted" | "expired",
 ): void {
   const { workQueues } = state;
   if (why === "done") {
@@ -161,27 +158,12 @@ export function remove(
 
   transition(state, queue, item, null);
   if (!item.dead) reportBacklog(state, queue, -1, why === "done" ? why : null);
-  reportAttempt(state, queue, item, why);
+  if (why !== "expired") reportAttempt(state, queue, item, why);
   if (why === "done") reportTenantClaim(state, item, "succeeded");
 
   if (item.nextIsolated !== "") releaseNextIsolated(state, item);
-  freeDedupeKey(state, queue, item, why === "deleted");
+  freeDedupeKey(state, queue, item, why);
   leaveGroup(state, queue, item);
-}
-
-/**
- * Frees the item's dedupe key. If the key's minimum time has not passed yet, the key stays taken
- * unless `atOnce` is set.
- */
-export function freeDedupeKey(
-  { workQueues }: ReplicatedState,
-  queue: WorkQueue,
-  { id, dedupeKey }: QueueItem,
-  atOnce = false,
-): void {
-  if (dedupeKey === "") return;
-  const taken = workQueues.takenKey(queue, dedupeKey);
-  if (taken?.id === id && (atOnce || taken.untilMs === 0)) workQueues.freeKey(taken);
 }
 
 /**

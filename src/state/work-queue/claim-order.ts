@@ -4,6 +4,7 @@ import { assert } from "../../base/assert.js";
 import { DeadlineHeap } from "../../base/deadline-heap.js";
 import type { QueueItem } from "./item.js";
 import type { QueueObservations } from "./observed/observations.js";
+import type { Priority } from "./priorities.js";
 
 /** A marker for a removed item. No item has this id. */
 const GONE = 0;
@@ -119,7 +120,8 @@ export class ReadyItems {
   }
 }
 
-export class ClaimOrder {
+/** The ready items of one priority. */
+export class LevelOrder {
   readonly ready = new ReadyItems();
   /**
    * The claimable retries of groups, by `retryRank`. They alternate with `ready`, so neither
@@ -164,5 +166,27 @@ export class ClaimOrder {
     if (retryRank > 0) this.#retries?.remove(id, retryRank);
     else this.ready.remove(id, rank);
     if (this.#retries?.next === undefined) this.#retries = null;
+  }
+}
+
+/** Most queues and tenants have only normal items, so this object is also their order. */
+export class ClaimOrder extends LevelOrder {
+  #others: { high?: LevelOrder; low?: LevelOrder } | null = null;
+
+  /** Returns undefined if the level has never had a ready item. */
+  level(priority: Priority): LevelOrder | undefined {
+    return priority === "normal" ? this : this.#others?.[priority];
+  }
+
+  /** Returns the level of the item, creating it if necessary. */
+  levelFor({ priority }: QueueItem): LevelOrder {
+    if (priority === undefined) return this;
+    this.#others ??= {};
+    this.#others[priority] ??= new LevelOrder();
+    return this.#others[priority];
+  }
+
+  offers(priority: Priority): boolean {
+    return (this.level(priority)?.size ?? 0) > 0;
   }
 }

@@ -15,7 +15,7 @@ import { checkHoldingLease, checkPlainName, invalid } from "../kv/check.js";
 import { addLease, checkNewLease, checkShown, newLease } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { freeDedupeKey } from "./changes.js";
+import { freeDedupeKey } from "./dedupe-keys.js";
 import { CLAIM_LEASE } from "./due.js";
 import { itemBytes } from "./item.js";
 import { capacityOf, claimsInWindow, withClaims } from "./rate.js";
@@ -95,13 +95,12 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
     if (item === undefined || !budget.take(itemBytes(item))) return count;
 
     const token = workQueues.next();
-    const tenant = queue.tenants?.of(item);
-    if (tenant === undefined) workQueues.setTookRetry(queue, item.retryRank > 0);
-    else workQueues.tenants.noteClaim(tenant, token, item.retryRank > 0);
+    workQueues.noteClaim(queue, item, token);
 
-    // One tenant's waits for its limit must not make long waits look normal for all tenants.
+    // Waits for a tenant's limit or at a low priority must not make all long waits look normal.
+    const tenant = queue.tenants?.of(item);
     const isLimited = (tenant?.settings.rateLimit ?? tenant?.settings.maxClaimed) !== undefined;
-    if (!isLimited) recordWait(state, queue.name, item.sinceMs);
+    if (!isLimited && item.priority !== "low") recordWait(state, queue.name, item.sinceMs);
 
     transition(state, queue, item, {
       ...item,
@@ -112,7 +111,7 @@ function take(state: ReplicatedState, queue: WorkQueue, lease: string, maxItems:
       dueMs: maxRunMs === 0 ? 0 : clusterTimeMs + maxRunMs,
       sinceMs: clusterTimeMs,
     });
-    freeDedupeKey(state, queue, item);
+    freeDedupeKey(state, queue, item, "claimed");
   }
   return maxItems;
 }

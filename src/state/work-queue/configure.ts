@@ -4,13 +4,14 @@ import { checkRoom } from "../budget/room.js";
 import { charged } from "../budget/size.js";
 import { SURCHARGE } from "../budget/surcharges.js";
 import type { CommandOf } from "../command/command.js";
-import { type CommandResult, type Refusal } from "../command/result.js";
+import type { CommandResult, Refusal } from "../command/result.js";
 import { SINCE } from "../formats.js";
-import { checkPlainName, invalid } from "../kv/check.js";
+import { checkPlainName, invalid, invalidBecause } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { dropOldClaims } from "./due.js";
-import { changedPause, checkPauseReason } from "./pause.js";
-import { checkRate, DEFAULT_RATE_WINDOW_MS, rateBytes } from "./rate.js";
+import { changedPause } from "./pause.js";
+import { DEFAULT_RATE_WINDOW_MS, rateBytes } from "./rate.js";
+import { checkPauseReason, checkRate } from "./setting-checks.js";
 import { COUNTED_SETTINGS, MAX_DELAY_MS, type QueueSettings } from "./settings.js";
 import { wakeWorkers } from "./transition.js";
 
@@ -24,6 +25,9 @@ const MAX_SETTINGS: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: numb
   maxItems: 1_000_000_000,
 };
 
+/** The notifier needs this time to report a dead item. */
+const MIN_KEEP_DEAD_MS = 600_000;
+
 export function applyQueueConfigure(
   state: ReplicatedState,
   { name, settings, by = "", why = "" }: CommandOf<"queue.configure">,
@@ -33,7 +37,7 @@ export function applyQueueConfigure(
   const hasRate = (settings.rateLimit ?? before.rateLimit) !== undefined;
   const refused =
     checkPlainName(state, name) ??
-    checkSettings(settings) ??
+    checkSettings(state, settings) ??
     checkRate(settings, hasRate ? null : "the queue has no rate limit") ??
     checkPauseReason(state, { by, why });
   if (refused !== null) return refused;
@@ -56,19 +60,37 @@ export function applyQueueConfigure(
   return { kind: "queueConfigured", settings: next };
 }
 
-/** A `rateLimit` of 0 removes both settings of the rate limit. */
+/** 0 or "" removes an optional setting. The rate limit takes its window with it. */
 function changedSettings(before: QueueSettings, change: Partial<QueueSettings>): QueueSettings {
   const {
     rateLimit = 0,
     rateWindowMs = DEFAULT_RATE_WINDOW_MS,
+    keepDeadMs = 0,
+    priorityLabel = "",
     ...rest
   } = { ...before, ...change };
-  return rateLimit === 0 ? rest : { ...rest, rateLimit, rateWindowMs };
+  return {
+    ...rest,
+    ...(rateLimit === 0 ? {} : { rateLimit, rateWindowMs }),
+    ...(keepDeadMs === 0 ? {} : { keepDeadMs }),
+    ...(priorityLabel === "" ? {} : { priorityLabel }),
+  };
 }
 
-function checkSettings(settings: Partial<QueueSettings>): Refusal | null {
+function checkSettings(
+  { limits }: ReplicatedState,
+  settings: Partial<QueueSettings>,
+): Refusal | null {
   for (const name of COUNTED_SETTINGS)
     if ((settings[name] ?? 0) > MAX_SETTINGS[name]) return invalid(name);
   if (settings.maxAttempts === 0) return invalid("maxAttempts");
-  return settings.maxItems === 0 ? invalid("maxItems") : null;
+  if (settings.maxItems === 0) return invalid("maxItems");
+
+  const { keepDeadMs = 0, priorityLabel = "" } = settings;
+  if (keepDeadMs > 0 && (keepDeadMs < MIN_KEEP_DEAD_MS || keepDeadMs > MAX_DELAY_MS))
+    return invalidBecause(
+      "keepDeadMs",
+      "it must be from 10 minutes to 366 days, or 0 to keep dead items forever",
+    );
+  return priorityLabel.length > limits.maxLabelNameBytes ? invalid("priorityLabel") : null;
 }

@@ -1,6 +1,11 @@
 /** Commands of work queues. */
 
-import { existingLease, firstRefusal, onName } from "../access/permission-checks.js";
+import {
+  existingLease,
+  firstRefusal,
+  onName,
+  pushPermission,
+} from "../access/permission-checks.js";
 import { NEED } from "../access/verbs.js";
 import { type Applied, command } from "../command/declare.js";
 import {
@@ -13,6 +18,7 @@ import {
   lease,
   list,
   oneOf,
+  option,
   optionSince,
   struct,
   volatile,
@@ -31,6 +37,7 @@ import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
 import {
   applyQueueAck,
+  applyQueueCancel,
   applyQueueExtend,
   applyQueueNack,
   applyQueuePurge,
@@ -74,7 +81,7 @@ export const QUEUE = {
     {
       dedupReserve: false,
       imposesDeadline: false,
-      permission: onName(NEED.append),
+      permission: pushPermission,
       work: ({ items }) => pushWork(items),
     },
   ),
@@ -147,7 +154,10 @@ export const QUEUE = {
   "queue.configure": command(45, SINCE.workQueues, queueSettings, {
     dedupReserve: false,
     imposesDeadline: false,
-    permission: onName(NEED.configure),
+    // Expiry deletes items, which `configure` alone does not permit.
+    permission: ({ name, settings }, permissions) =>
+      permissions.name(NEED.configure, name) ??
+      (settings.keepDeadMs ? permissions.name(NEED.write, name) : null),
   }),
   /**
    * Makes the dead items in `ids` claimable again. Without `ids`, makes one batch of dead items
@@ -170,6 +180,13 @@ export const QUEUE = {
     permission: onName(NEED.write),
     work: selectionWork,
   }),
+  /** Deletes the item that holds the dedupe key. A claimed item needs `includeRunning`. */
+  "queue.cancel": command(
+    55,
+    SINCE.itemKeys,
+    struct({ name: byteString, dedupeKey: byteString, flags, includeRunning: option(1) }),
+    { dedupReserve: false, imposesDeadline: false, permission: onName(NEED.write) },
+  ),
   /** Deletes one batch of a queue's dedupe keys, and keeps its items. */
   "queue.dropKeys": command(51, SINCE.dropKeys, struct({ name: byteString }), {
     dedupReserve: true,
@@ -190,6 +207,8 @@ const settingsView: shape.Shape<QueueSettings> = shape.record({
   paused: shape.flag,
   rateLimit: shape.optional(shape.count),
   rateWindowMs: shape.optional(shape.count),
+  keepDeadMs: shape.optional(shape.count),
+  priorityLabel: shape.optional(shape.text),
 });
 
 /** The results that both a command and a transaction step can return. */
@@ -224,6 +243,11 @@ export const QUEUE_RESULTS = {
   itemExtended: { lease: shape.text, ttlMs: shape.count },
   /** `dueInMs` is the delay until the item's next attempt. */
   itemNacked: { state: shape.text as shape.Shape<ItemState>, dueInMs: shape.count },
+  /** `id` is 0 if no item was found. */
+  itemCancelled: {
+    outcome: shape.text as shape.Shape<"cancelled" | "running" | "interrupted" | "notFound">,
+    id: shape.count,
+  },
   queueConfigured: { settings: settingsView },
   /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
@@ -244,5 +268,6 @@ export const APPLY_QUEUE: Applied<typeof QUEUE> = {
   "queue.configure": applyQueueConfigure,
   "queue.requeue": applyQueueRequeue,
   "queue.purge": applyQueuePurge,
+  "queue.cancel": applyQueueCancel,
   "queue.dropKeys": applyQueueDropKeys,
 };

@@ -5,8 +5,8 @@ import type { DeadlineHeap } from "../../base/deadline-heap.js";
 import { endLeaseWithin } from "../kv/remove.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { WORK } from "../work.js";
-import { endDelay, fail, LOST } from "./changes.js";
-import { itemKey } from "./item.js";
+import { endDelay, fail, LOST, remove } from "./changes.js";
+import { dedupeTimeOver } from "./dedupe-keys.js";
 import { claimsInWindow } from "./rate.js";
 import { reportLostClaim } from "./reports.js";
 import { wakeWorkers } from "./transition.js";
@@ -38,6 +38,7 @@ export function fireQueueDeadlines(state: ReplicatedState): void {
   fireDue(state, workQueues.dueByWall, wallTimeMs, timedItemDue);
   fireDue(state, workQueues.ratesDue, clusterTimeMs, queueRateDue);
   fireDue(state, workQueues.tenants.ratesDue, clusterTimeMs, tenantRateDue);
+  fireDue(state, workQueues.expiriesDue, clusterTimeMs, expiryDue);
 }
 
 /** Handles one kind of deadline in order of (time, id), up to the limit for one entry. */
@@ -80,6 +81,17 @@ function timedItemDue(state: ReplicatedState, key: string): void {
   endDelay(state, state.workQueues.ofItem(item), item, "due");
 }
 
+/** Removing the item schedules the queue's next expiry. */
+function expiryDue(state: ReplicatedState, number: number): void {
+  const { workQueues } = state;
+  const item = workQueues.deathOrder.nextToExpire(number);
+  assert(item !== undefined, "only a queue with dead items has an expiry");
+
+  const queue = workQueues.ofItem(item);
+  remove(state, queue, item, "expired");
+  workQueues.countExpired(queue);
+}
+
 function queueRateDue(state: ReplicatedState, number: number): void {
   const queue = state.workQueues.ofItem({ queue: number });
   dropOldClaims(state, queue);
@@ -102,21 +114,4 @@ export function dropOldClaims(state: ReplicatedState, queue: WorkQueue): void {
   if (queue.record.recentClaims.length === 0) return;
   const { workQueues, clusterTimeMs: nowMs } = state;
   workQueues.setRecentClaims(queue, claimsInWindow(queue.record, nowMs), nowMs);
-}
-
-/**
- * Handles the end of a dedupe key's minimum time. If the key's item has not been claimed yet, the
- * key stays taken until the first claim. Otherwise the key is freed.
- */
-function dedupeTimeOver({ workQueues }: ReplicatedState, name: string): void {
-  const taken = workQueues.takenKeys.get(name);
-  if (taken === undefined) return;
-  const item = workQueues.items.get(itemKey(taken.queue, taken.id));
-  if (item !== undefined && item.attempt === 0) {
-    workQueues.takeKey({ ...taken, untilMs: 0 });
-    return;
-  }
-  const queue = workQueues.ofItem(taken);
-  workQueues.freeKey(taken);
-  workQueues.closeIfUnused(queue);
 }

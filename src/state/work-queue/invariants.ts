@@ -2,9 +2,11 @@
  * Compares the indexes of all queues with their items. The check visits every item, so tests and
  * the simulator run it, and nodes do not.
  */
+
 import { assert } from "../../base/assert.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { type ItemState, isInGroup, itemKey, type QueueItem, stateOf } from "./item.js";
+import { PRIORITIES, priorityOf } from "./priorities.js";
 import type { QueueTenants } from "./tenants/queue-tenants.js";
 import type { Tenant } from "./tenants/tenant.js";
 import type { WorkQueue } from "./work-queue.js";
@@ -46,8 +48,8 @@ export function checkQueueInvariants(state: ReadonlyState): void {
   for (const { number } of workQueues.records.values("", null)) {
     const queue = workQueues.ofItem({ queue: number });
     const items = byQueue.get(queue) ?? [];
-    const keys = workQueues.takenKeys.count(itemKey(number, 0), itemKey(number + 1, 0));
-    assert(queue.dedupeKeys === keys, "a queue counts its dedupe keys");
+    checkKeys(state, queue);
+    checkExpiry(state, queue, items);
     checkCounts(queue, items);
     checkGroups(queue, items);
     if (queue.tenants === null) checkOrder(queue, items);
@@ -106,13 +108,33 @@ function checkGroups({ groups }: WorkQueue, items: Items): void {
   }
 }
 
-function checkOrder({ order }: WorkQueue | Tenant, items: Items): void {
-  const ready = inState(items, "ready");
-  assert(order.size === ready.length, "the claim order contains only ready items");
-  assert(
-    ready.every(item => order.has(item)),
-    "a ready item is in the claim order, at its rank",
-  );
+function checkOrder({ order, record }: WorkQueue | Tenant, items: Items): void {
+  const hasPriorities = items.some(item => item.priority !== undefined);
+  assert(!hasPriorities || record.levels !== undefined, "levels are added before their items");
+
+  for (const priority of PRIORITIES) {
+    const ready = inState(items, "ready").filter(item => priorityOf(item) === priority);
+    const level = order.level(priority);
+    assert((level?.size ?? 0) === ready.length, "the claim order contains only ready items");
+    for (const item of ready) assert(level?.has(item) === true, "a ready item is at its rank");
+  }
+}
+
+function checkKeys({ workQueues }: ReadonlyState, queue: WorkQueue): void {
+  const keys = workQueues.takenKeys.values(itemKey(queue.number, 0), itemKey(queue.number + 1, 0));
+  assert(queue.dedupeKeys === keys.length, "a queue counts its dedupe keys");
+  for (const { key, id, untilMs } of keys)
+    assert(untilMs > 0 || workQueues.item(queue, id)?.dedupeKey === key, "a key is freed in time");
+}
+
+function checkExpiry({ workQueues }: ReadonlyState, queue: WorkQueue, items: Items): void {
+  const never = Number.POSITIVE_INFINITY;
+  const { keepDeadMs = never } = queue.settings;
+  const dueMs = items
+    .filter(item => item.dead && !item.blocks)
+    .reduce((first, item) => Math.min(first, item.sinceMs + keepDeadMs), never);
+  const scheduledMs = workQueues.expiriesDue.deadlineOf(queue.number) ?? never;
+  assert(scheduledMs === dueMs, "the next expiry is scheduled");
 }
 
 function checkTenants(tenants: QueueTenants, items: Items): void {
@@ -132,6 +154,9 @@ function checkTenants(tenants: QueueTenants, items: Items): void {
   const claimable = eligible.reduce((sum, tenant) => sum + tenant.claimable, 0);
   assert(tenants.claimable === claimable, "the tenants' claimable items are summed up");
   assert(tenants.eligible === eligible.length, "exactly the eligible tenants wait for a turn");
-  const [first] = eligible.sort((a, b) => a.record.turn - b.record.turn);
-  assert(tenants.next === first, "the tenant with the lowest turn is next");
+  for (const priority of PRIORITIES) {
+    const turnOf = (tenant: Tenant): number => tenant.turnAt(priority) ?? 0;
+    const [first] = all.filter(one => turnOf(one) > 0).sort((a, b) => turnOf(a) - turnOf(b));
+    assert(tenants.next(priority) === first, "the tenant with the lowest turn is next");
+  }
 }

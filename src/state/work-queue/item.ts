@@ -1,6 +1,7 @@
 import type { Labels } from "../command/command.js";
 import { eightBytes } from "../kv/number-key.js";
 import type { IssuedNumbers } from "../sequence/sequences.js";
+import type { Priority } from "./priorities.js";
 
 export const NO_NUMBERS: readonly IssuedNumbers[] = [];
 /** This limit is part of the log entry format. */
@@ -63,9 +64,11 @@ export interface QueueItem {
   readonly tenant?: number;
   /** Whether the item was returned with a delay that its whole tenant must wait for. */
   readonly delaysTenant?: boolean;
+  /** The level that the item got at its push. A normal item does not have the field. */
+  readonly priority?: "high" | "low";
 }
 
-/** Returns the item as a member of a tenant. The number 0 stands for no tenant. */
+/** Returns a new item as a member of a tenant. The number 0 stands for no tenant. */
 export function inTenant(item: QueueItem, tenant: number, delaysTenant = false): QueueItem {
   if (tenant === 0) return item;
   // If fields are added after a spread, Node 20 can give each item a hidden class of its own.
@@ -95,7 +98,24 @@ export function inTenant(item: QueueItem, tenant: number, delaysTenant = false):
     nextIsolated: item.nextIsolated,
     tenant,
     delaysTenant,
-  } satisfies Required<QueueItem>;
+  } satisfies Required<Omit<QueueItem, "priority">>;
+}
+
+/** Completes an item that is not stored yet. Like `inTenant`, it avoids a spread. */
+export const atPriority = (item: QueueItem, priority: Priority): QueueItem =>
+  priority === "normal" ? item : Object.assign(item, { priority });
+
+/** Starts the delay of a retry at `sinceMs`, or ends the delay if `delayMs` is 0. */
+export function withDelay(
+  item: QueueItem,
+  sinceMs: number,
+  delayMs: number,
+  delaysTenant = false,
+): QueueItem {
+  const dueMs = delayMs === 0 ? 0 : sinceMs + delayMs;
+  return item.tenant === undefined
+    ? { ...item, sinceMs, dueMs }
+    : { ...item, sinceMs, dueMs, delaysTenant };
 }
 
 export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
@@ -154,3 +174,7 @@ export const joinedMs = (item: QueueItem): number =>
 export function itemKey(queue: number, id: number): string {
   return eightBytes(queue) + eightBytes(id);
 }
+
+/** Returns the value of a label, or "" if there is no such label. */
+export const labelOf = (labels: Labels | null | undefined, label: string): string =>
+  labels && Object.hasOwn(labels, label) ? (labels[label] as string) : "";

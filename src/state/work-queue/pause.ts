@@ -1,7 +1,5 @@
 /** The pause of a queue or a tenant. */
 import { count, type Of, struct } from "../command/field.js";
-import type { Refusal } from "../command/result.js";
-import { invalid } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { storedText } from "../snapshot/fields.js";
 
@@ -20,17 +18,9 @@ export type QueuePause = Of<typeof pauseRecord>;
 export const pauseBytes = (pause: QueuePause | null): number =>
   pause === null ? 0 : pause.by.length + pause.why.length;
 
-interface Reason {
+export interface PauseReason {
   readonly by?: string;
   readonly why?: string;
-}
-
-export function checkPauseReason(
-  { limits }: ReplicatedState,
-  { by = "", why = "" }: Reason,
-): Refusal | null {
-  if (by.length > limits.maxOwnerBytes) return invalid("by");
-  return why.length > limits.maxProgressBytes ? invalid("why") : null;
 }
 
 /** Pausing again without a reason keeps the original reason. */
@@ -38,7 +28,7 @@ export function changedPause(
   { clusterTimeMs }: ReplicatedState,
   before: QueuePause | null,
   paused: boolean | undefined,
-  { by = "", why = "" }: Reason,
+  { by = "", why = "" }: PauseReason,
 ): QueuePause | null {
   if (paused !== true) return paused === false ? null : before;
   return before !== null && by === "" && why === "" ? before : { atMs: clusterTimeMs, by, why };

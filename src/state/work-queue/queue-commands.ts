@@ -9,6 +9,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
 import { FREE_CHANGES, WORK } from "../work.js";
 import { endDelay, enqueue, fail, remove } from "./changes.js";
+import { holderOf } from "./dedupe-keys.js";
 import { endClaimLease, MAX_CHANGES } from "./due.js";
 import { itemKey, type QueueItem, stateOf } from "./item.js";
 import { QueuePlan } from "./plan.js";
@@ -195,14 +196,34 @@ export function applyQueuePurge(
   for (const { queue: number, id } of items) {
     // Fetch the item again, because removing an earlier item may have changed it.
     const item = workQueues.items.get(itemKey(number, id));
-    if (item === undefined) continue;
-    const queue = workQueues.ofItem(item);
-    if (item.token > 0) reportLostClaim(state, queue, item, "deleted");
-    remove(state, queue, item, "deleted");
-    if (item.lease !== "") endClaimLease(state, item.lease);
+    if (item !== undefined) deleteItem(state, workQueues.ofItem(item), item);
   }
 
   const queue = workQueues.get(command.name);
   if (queue !== undefined) workQueues.closeIfUnused(queue);
   return { kind: "itemsChanged", count: items.length, more };
+}
+
+function deleteItem(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
+  if (item.token > 0) reportLostClaim(state, queue, item, "deleted");
+  remove(state, queue, item, "deleted");
+  if (item.lease !== "") endClaimLease(state, item.lease);
+}
+
+export function applyQueueCancel(
+  state: ReplicatedState,
+  { name, dedupeKey, includeRunning = false }: CommandOf<"queue.cancel">,
+): CommandResult {
+  const queue = state.workQueues.get(name);
+  const item = holderOf(state, queue, dedupeKey)?.item;
+  if (queue === undefined || item === undefined)
+    return { kind: "itemCancelled", outcome: "notFound", id: 0 };
+
+  const isRunning = item.token > 0;
+  if (isRunning && !includeRunning)
+    return { kind: "itemCancelled", outcome: "running", id: item.id };
+
+  deleteItem(state, queue, item);
+  state.workQueues.closeIfUnused(queue);
+  return { kind: "itemCancelled", outcome: isRunning ? "interrupted" : "cancelled", id: item.id };
 }

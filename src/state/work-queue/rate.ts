@@ -7,9 +7,7 @@
  * wall clock, so neither a leader change nor a clock adjustment can shorten a window.
  */
 import { count, type Of, struct } from "../command/field.js";
-import type { Refusal } from "../command/result.js";
-import { invalid, invalidBecause } from "../kv/check.js";
-import { MAX_DELAY_MS, type QueueSettings } from "./settings.js";
+import { type QueueSettings } from "./settings.js";
 
 /**
  * Claims that were made close together. They all count until the last claim has left the window, so
@@ -30,7 +28,7 @@ export interface Rated {
 
 // These constants affect the results of commands, so they are part of the log entry format.
 export const DEFAULT_RATE_WINDOW_MS = 60_000;
-const MAX_RATE_LIMIT = 1_000_000_000;
+export const MAX_RATE_LIMIT = 1_000_000_000;
 /** A batch spans at most this fraction of the window, so memory does not depend on the limit. */
 const BATCHES_PER_WINDOW = 100;
 /** Only a change of the window can produce this many batches. */
@@ -102,17 +100,4 @@ export function limitedUntilMs(queue: Rated): number {
 export function rateDeadlineMs(queue: Rated): number {
   const last = queue.recentClaims.at(-1);
   return last === undefined ? 0 : limitedUntilMs(queue) || expiryMs(queue, last);
-}
-
-/** `noLimit` is the problem to report for a window, or null if the result has a rate limit. */
-export function checkRate(
-  { rateLimit = 0, rateWindowMs }: Rated["settings"],
-  noLimit: string | null,
-): Refusal | null {
-  if (rateLimit > MAX_RATE_LIMIT) return invalid("rateLimit");
-  if (rateWindowMs === undefined) return null;
-  if (rateWindowMs === 0 || rateWindowMs > MAX_DELAY_MS) return invalid("rateWindowMs");
-  return noLimit === null
-    ? null
-    : invalidBecause("rateWindowMs", `${noLimit}; also give rateLimit`);
 }

@@ -5,8 +5,8 @@
 
 import { ByteBudget } from "../byte-budget.js";
 import type { ObservedState } from "../observed-state.js";
+import type { DeadItems } from "./death-order.js";
 import { joinedMs, type QueueItem } from "./item.js";
-import type { DeadItems } from "./observed/deaths.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
 import { Worst } from "./worst.js";
 

@@ -2,8 +2,8 @@
 import { ByteBudget } from "../byte-budget.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { runToEnd } from "../steps.js";
-import { itemBytes, type QueueItem } from "./item.js";
-import { labelOf } from "./tenants/tenant-table.js";
+import { holderOf } from "./dedupe-keys.js";
+import { itemBytes, labelOf, type QueueItem } from "./item.js";
 
 const ITEMS_PER_STEP = 4_000;
 
@@ -68,3 +68,7 @@ export const listQueueItems = (
   limit: number,
   only?: ItemQuery["only"],
 ): QueueItemList => runToEnd(searchItems(state, { name, only, afterId, limit }));
+
+/** Returns the item that holds the dedupe key. */
+export const findItem = (state: ReadonlyState, name: string, key: string): QueueItem | undefined =>
+  holderOf(state, state.workQueues.get(name), key)?.item;

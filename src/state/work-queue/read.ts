@@ -3,11 +3,12 @@
 import { type Page, pageByName } from "../byte-budget.js";
 import type { ObservedState } from "../observed-state.js";
 import type { ReadonlyState } from "../replicated-state.js";
+import type { DeadItems } from "./death-order.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemKey, noItems, type QueueItem } from "./item.js";
-import type { DeadItems } from "./observed/deaths.js";
 import { awaitsRetry } from "./observed/waits.js";
-import { type QueuePause } from "./pause.js";
+import type { QueuePause } from "./pause.js";
+import { PRIORITIES } from "./priorities.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
 import { DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
@@ -96,13 +97,13 @@ export function filledAtMs({ workQueues }: ReadonlyState, name: string): number 
 
 /** Summarizes the dead items that block their groups, or the others. Null if there are none. */
 export function deadItemsOf(
-  { observed, workQueues }: ObservedState,
+  { workQueues }: ReadonlyState,
   name: string,
   which: "blocking" | "others",
 ): DeadItems | null {
   const queue = workQueues.get(name);
   if (queue === undefined || queue.counts.dead === 0) return null;
-  return observed.deaths.ofQueue(queue.number, which === "blocking");
+  return workQueues.deathOrder.ofQueue(queue.number, which === "blocking");
 }
 
 function readySinceMs({ observed, workQueues }: ObservedState, queue: WorkQueue): number | null {
@@ -213,7 +214,10 @@ export function nextLastAttempt(
   );
   if (item === undefined) return null;
   const isRetry = item.attempt > 0;
-  const hasNew = queue.orderOf(item).ready.hasNew(observed) || (queue.tenants?.eligible ?? 0) > 1;
+  const { order } = queue.tenants?.of(item) ?? queue;
+  const hasNew =
+    PRIORITIES.some(priority => order.level(priority)?.ready.hasNew(observed)) ||
+    (queue.tenants?.eligible ?? 0) > 1;
   const delaysUntried = !isRetry || hasNew || queue.counts.blocked > 0;
   return { id: item.id, isRetry, delaysUntried };
 }

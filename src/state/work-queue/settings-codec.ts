@@ -3,8 +3,17 @@
  * a byte.
  */
 
+import type { Reader } from "../../base/codec.js";
 import type { Mutable } from "../../base/mutable.js";
-import { type Field, readString } from "../command/field.js";
+import {
+  byteString,
+  count,
+  type Field,
+  flaggedSince,
+  flags as flagsByte,
+  readString,
+  struct,
+} from "../command/field.js";
 import { SINCE } from "../formats.js";
 import {
   COUNTED_SETTINGS,
@@ -33,6 +42,23 @@ const PAUSED_BY = 3;
 /** The numeric settings, in the order of their flag bits. */
 const NUMERIC = [...COUNTED_SETTINGS, ...RATE_SETTINGS];
 
+/** The first flags byte is full. These settings follow at the end, if the command has any. */
+const laterSettings = struct({
+  flags: flagsByte,
+  keepDeadMs: flaggedSince(SINCE.deadItemsExpire, 1, count),
+  priorityLabel: flaggedSince(SINCE.priorities, 2, byteString),
+});
+
+const hasLaterSettings = ({ keepDeadMs, priorityLabel }: Partial<QueueSettings>): boolean =>
+  (keepDeadMs ?? priorityLabel) !== undefined;
+
+function readLaterSettings(from: Reader, format: number): Partial<QueueSettings> {
+  if (format < SINCE.deadItemsExpire || from.remaining === 0) return {};
+  const settings = laterSettings.read(from, "settings", { format, end: -1 }, 0);
+  if (!hasLaterSettings(settings)) throw from.error("settings", "are empty");
+  return settings;
+}
+
 export const queueSettings: Field<QueueConfiguration> = {
   write: (into, { name: queue, settings, by = "", why = "" }) => {
     into.string(queue);
@@ -54,6 +80,7 @@ export const queueSettings: Field<QueueConfiguration> = {
         into.string(why);
       } else into.u8(value === undefined ? 0 : value ? 2 : 1);
     }
+    if (hasLaterSettings(settings)) laterSettings.write(into, settings);
   },
   read: (from, _name, { format }) => {
     const queue = readString(from, "name");
@@ -77,12 +104,13 @@ export const queueSettings: Field<QueueConfiguration> = {
           why: readString(from, "why"),
         };
     }
-    return { name: queue, settings, ...said };
+    return { name: queue, settings: { ...settings, ...readLaterSettings(from, format) }, ...said };
   },
   newer: ({ settings, by, why }, format) => {
     if (format < SINCE.queuePauseReason && (by !== undefined || why !== undefined)) return "why";
+    const later = laterSettings.newer?.(settings, format, "settings") ?? null;
     return format >= SINCE.rateLimits
-      ? null
-      : (RATE_SETTINGS.find(name => settings[name] !== undefined) ?? null);
+      ? later
+      : (RATE_SETTINGS.find(name => settings[name] !== undefined) ?? later);
   },
 };

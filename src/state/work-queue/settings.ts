@@ -24,6 +24,10 @@ export interface QueueSettings {
    */
   readonly rateLimit?: number;
   readonly rateWindowMs?: number;
+  /** How long a dead item that blocks no group is kept. Absent means forever. Since format 10. */
+  readonly keepDeadMs?: number;
+  /** The label that contains an item's priority. Absent without priorities. Since format 10. */
+  readonly priorityLabel?: string;
 }
 
 /** The longest delay, backoff or window: 366 days. It is part of the log entry format. */
@@ -55,7 +59,7 @@ export const SWITCHED_SETTINGS = ["blockOnDead", "paused"] as const;
 
 export function isDefault(settings: QueueSettings): boolean {
   return (
-    settings.rateLimit === undefined &&
+    (settings.rateLimit ?? settings.keepDeadMs ?? settings.priorityLabel) === undefined &&
     COUNTED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name]) &&
     SWITCHED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name])
   );

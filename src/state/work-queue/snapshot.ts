@@ -1,20 +1,28 @@
 /** Stores work queues and their items in a snapshot. */
 
 import type { Reader, Writer } from "../../base/codec.js";
-import { count, list, oneOf, struct } from "../command/field.js";
+import { count, flagged, flags, list, oneOf, struct } from "../command/field.js";
 import { labels } from "../command/parts.js";
 import { SINCE } from "../formats.js";
 import type { IssuedNumbers } from "../sequence/sequences.js";
+import { storedText } from "../snapshot/fields.js";
 import { ITEM, readText } from "../snapshot/format.js";
 import type { ReadField, Section } from "../snapshot/section.js";
 import { IndexLoader } from "./index-loader.js";
-import { inTenant, MAX_SEQUENCES_PER_ITEM, NO_NUMBERS, type QueueItem } from "./item.js";
+import {
+  atPriority,
+  inTenant,
+  MAX_SEQUENCES_PER_ITEM,
+  NO_NUMBERS,
+  type QueueItem,
+} from "./item.js";
 import { pauseRecord } from "./pause.js";
+import { levelsRecord, PRIORITIES, priorityOf } from "./priorities.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
 import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
 import { readTenant, tenantConfigRecord, writeTenant } from "./tenants/snapshot.js";
 import { SHARED } from "./tenants/tenant.js";
-import { type QueueRecord } from "./work-queue.js";
+import type { QueueRecord } from "./work-queue.js";
 import type { TakenKey } from "./work-queues.js";
 
 /** Follows the rate limit of a queue that has a limit. */
@@ -26,6 +34,17 @@ const rateRecord = struct({
 
 /** `explained` (since format 4) means that the pause's details follow. */
 const pauseKind = struct({ paused: oneOf(["none", "plain", "explained"]) });
+
+/** The end of a queue's record since format 10. */
+const optionalParts = struct({
+  flags,
+  keepDeadMs: flagged(1, count),
+  priorityLabel: flagged(2, storedText),
+  expired: flagged(4, count),
+  levels: flagged(8, levelsRecord),
+});
+
+const priority = oneOf(PRIORITIES);
 
 function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void {
   const { name, number, settings, pause } = record;
@@ -44,6 +63,7 @@ function writeWorkQueue(into: Writer, record: QueueRecord, format: number): void
   const paused = pause !== null ? "explained" : settings.paused ? "plain" : "none";
   pauseKind.write(into, { paused });
   if (pause !== null) pauseRecord.write(into, pause);
+  if (format >= SINCE.priorities) optionalParts.write(into, { ...settings, ...record });
 }
 
 function readWorkQueue(from: Reader, format: number, read: ReadField): QueueRecord {
@@ -64,7 +84,22 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   const { paused } = read(pauseKind, from);
   settings.paused = paused !== "none";
   const pause = paused === "explained" ? read(pauseRecord, from) : null;
-  return { name, number, settings, recentClaims, rateFreedMs, tookRetry, tenantConfig, pause };
+  const record = {
+    name,
+    number,
+    settings,
+    recentClaims,
+    rateFreedMs,
+    tookRetry,
+    tenantConfig,
+    pause,
+  };
+  if (format < SINCE.priorities) return record;
+
+  const { keepDeadMs, priorityLabel, ...others } = read(optionalParts, from);
+  if (keepDeadMs !== undefined) settings.keepDeadMs = keepDeadMs;
+  if (priorityLabel !== undefined) settings.priorityLabel = priorityLabel;
+  return Object.assign(record, others);
 }
 
 function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
@@ -99,6 +134,7 @@ function writeQueueItem(into: Writer, item: QueueItem, format: number): void {
   into.string(item.nextIsolated);
   if (format >= SINCE.tenants) into.count(item.tenant ?? 0);
   if (item.tenant !== undefined) into.boolean(item.delaysTenant === true);
+  if (format >= SINCE.priorities) priority.write(into, priorityOf(item));
 }
 
 function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem {
@@ -128,7 +164,8 @@ function readQueueItem(from: Reader, format: number, read: ReadField): QueueItem
     nextIsolated: format < SINCE.isolatedItems ? "" : readText(from, "nextIsolated"),
   };
   const tenant = format < SINCE.tenants ? 0 : from.count("tenant");
-  return inTenant(item, tenant, tenant > 0 && from.boolean("delaysTenant"));
+  const member = inTenant(item, tenant, tenant > 0 && from.boolean("delaysTenant"));
+  return format < SINCE.priorities ? member : atPriority(member, read(priority, from));
 }
 
 function readNumbers(from: Reader): readonly IssuedNumbers[] {
@@ -142,20 +179,21 @@ function readNumbers(from: Reader): readonly IssuedNumbers[] {
   return numbers;
 }
 
-function writeTakenKey(into: Writer, taken: TakenKey): void {
+function writeTakenKey(into: Writer, taken: TakenKey, format: number): void {
   into.count(taken.queue);
   into.string(taken.key);
   into.count(taken.id);
   into.count(taken.untilMs);
+  if (format >= SINCE.itemKeys) into.boolean(taken.untilFinished === true);
 }
 
-function readTakenKey(from: Reader): TakenKey {
-  return {
-    queue: from.count("queue"),
-    key: readText(from, "key"),
-    id: from.count("id"),
-    untilMs: from.count("untilMs"),
-  };
+function readTakenKey(from: Reader, format: number): TakenKey {
+  const queue = from.count("queue");
+  const key = readText(from, "key");
+  const id = from.count("id");
+  const untilMs = from.count("untilMs");
+  const untilFinished = format >= SINCE.itemKeys && from.boolean("untilFinished");
+  return untilFinished ? { queue, key, id, untilMs, untilFinished } : { queue, key, id, untilMs };
 }
 
 export const WORK_QUEUES: Section = {
@@ -164,7 +202,7 @@ export const WORK_QUEUES: Section = {
     out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
     out.all(tenants.records, ITEM.tenant, writeTenant),
     out.all(items, ITEM.queueItem, (into, item) => writeQueueItem(into, item, entryFormat)),
-    out.all(takenKeys, ITEM.takenKey, writeTakenKey),
+    out.all(takenKeys, ITEM.takenKey, (into, key) => writeTakenKey(into, key, entryFormat)),
   ],
   load: (state, read) => {
     const { workQueues, leases } = state;
@@ -193,7 +231,7 @@ export const WORK_QUEUES: Section = {
         workQueues.store(queue, null, item);
       },
       [ITEM.takenKey]: from => {
-        const taken = readTakenKey(from);
+        const taken = readTakenKey(from, state.entryFormat);
         if (!workQueues.has(taken)) throw from.error("dedupe key", "belongs to no queue");
         workQueues.takeKey(taken);
       },

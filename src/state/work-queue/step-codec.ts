@@ -11,6 +11,7 @@ import {
   flags,
   list,
   type Of,
+  oneOf,
   struct,
 } from "../command/field.js";
 import { labels } from "../command/parts.js";
@@ -41,6 +42,8 @@ const pushedItem = struct({
   /** The wall-clock time before which the item cannot be claimed. */
   atMs: flaggedSince(SINCE.timedItems, 16, count),
   labels: flaggedSince(SINCE.itemLabels, 32, someLabels),
+  /** See `dedupe-keys.ts`. */
+  dedupeMode: flaggedSince(SINCE.itemKeys, 64, oneOf(["untilFinished", "replace"])),
 });
 export type PushedItem = Of<typeof pushedItem>;
 export const pushedItems = list(pushedItem, 2);

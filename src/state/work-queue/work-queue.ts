@@ -3,9 +3,10 @@
  * item is next in each group. The snapshot loader rebuilds the index from the items.
  */
 
-import { ClaimOrder } from "./claim-order.js";
+import { ClaimOrder, type LevelOrder } from "./claim-order.js";
 import { noItems, type QueueItem } from "./item.js";
-import { type QueuePause } from "./pause.js";
+import type { QueuePause } from "./pause.js";
+import { type Levels, overdueLevel, PRIORITIES, type Priority } from "./priorities.js";
 import { capacityOf, type Rated } from "./rate.js";
 import type { QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
@@ -23,6 +24,9 @@ export interface QueueRecord extends Rated {
   /** Whether the last claim took the retry of a group, so that another item is next. */
   readonly tookRetry: boolean;
   readonly tenantConfig: TenantConfig | null;
+  readonly levels?: Levels;
+  /** The number of dead items that have expired, if any. */
+  readonly expired?: number;
 }
 
 /** A FIFO queue of item ids. */
@@ -128,14 +132,32 @@ export class WorkQueue {
   }
 
   /** Returns the order to which the item belongs while it is ready. */
-  orderOf(item: QueueItem): ClaimOrder {
-    return this.tenants === null ? this.order : this.tenants.of(item).order;
+  orderOf(item: QueueItem): LevelOrder {
+    return (this.tenants?.of(item) ?? this).order.levelFor(item);
+  }
+
+  /** Whether the level has a ready item whose tenant is not held back. */
+  offers(priority: Priority): boolean {
+    const { order, tenants } = this;
+    return tenants === null ? order.offers(priority) : tenants.next(priority) !== undefined;
+  }
+
+  /** The level whose turn it is. */
+  get nextLevel(): Priority {
+    const { levels } = this.record;
+    if (levels === undefined) return "normal";
+    return overdueLevel(levels, this) ?? PRIORITIES.find(one => this.offers(one)) ?? "normal";
   }
 
   /** The id of the item that is claimed next. */
   get nextId(): number | undefined {
-    const next = this.tenants === null ? this : this.tenants.next;
-    return next?.order.nextId(next.record.tookRetry);
+    const { nextLevel, tenants } = this;
+    const next = tenants === null ? this : tenants.next(nextLevel);
+    if (next === undefined) return undefined;
+
+    const { order, record } = next;
+    const priority = overdueLevel(record.levels, order) ?? nextLevel;
+    return order.level(priority)?.nextId((record.levels?.[priority] ?? record).tookRetry);
   }
 
   /** The number of items that are not dead. */

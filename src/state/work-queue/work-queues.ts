@@ -5,9 +5,11 @@ import { DeadlineHeap } from "../../base/deadline-heap.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { KeyMap } from "../kv/key-map.js";
 import { noticeMsOf, TimedHolds } from "../lease/timed-holds.js";
+import { DeathOrder } from "./death-order.js";
 import { itemBytes, itemKey, type QueueItem, stateOf } from "./item.js";
 import type { QueueObserver } from "./observer.js";
 import { pauseBytes, type QueuePause } from "./pause.js";
+import { levelsAfterClaim, priorityOf, withLevels } from "./priorities.js";
 import { type ClaimBatch, capacityOf, NO_RATE, rateBytes, rateDeadlineMs } from "./rate.js";
 import { DEFAULT_SETTINGS, isDefault, type QueueSettings } from "./settings.js";
 import type { TenantConfig } from "./tenants/limits.js";
@@ -25,10 +27,15 @@ export interface TakenKey {
    * its item is claimed.
    */
   readonly untilMs: number;
+  /** Present if a claim does not free the key, which then lasts at least as long as its item. */
+  readonly untilFinished?: true;
 }
 
 const QUEUE_BYTES = 400;
 const KEY_BYTES = 160;
+
+const surchargeOf = ({ levels }: QueueRecord): number =>
+  SURCHARGE.queue + (levels === undefined ? 0 : SURCHARGE.levels);
 
 export class WorkQueues {
   /** The source of queue numbers, item ids, positions, ranks and claim tokens. It only increases. */
@@ -46,6 +53,9 @@ export class WorkQueues {
   readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
+  readonly deathOrder = new DeathOrder();
+  /** The time at which each queue's next dead item expires, by queue number. */
+  readonly expiriesDue = new DeadlineHeap<number>();
   /** Ids of delayed items, by the items' keys. */
   readonly delayed = new KeyMap<number>();
   /**
@@ -115,7 +125,7 @@ export class WorkQueues {
     this.#byName.set(record.name, queue);
     this.#byNumber.set(record.number, queue);
     const optionBytes = pauseBytes(record.pause) + rateBytes(record.settings);
-    this.grow(queue, QUEUE_BYTES + record.name.length + optionBytes, SURCHARGE.queue);
+    this.grow(queue, QUEUE_BYTES + record.name.length + optionBytes, surchargeOf(record));
     this.#scheduleRate(record);
     return queue;
   }
@@ -130,6 +140,16 @@ export class WorkQueues {
     this.grow(queue, rateBytes(settings) - rateBytes(queue.settings), 0);
     const rate = settings.rateLimit === undefined ? NO_RATE : {};
     this.#replace(queue, { ...queue.record, settings, pause, ...rate });
+    this.#scheduleExpiry(queue);
+  }
+
+  #scheduleExpiry({ number, settings: { keepDeadMs = 0 } }: WorkQueue): void {
+    const next = keepDeadMs === 0 ? undefined : this.deathOrder.nextToExpire(number);
+    this.expiriesDue.setOrDelete(number, next === undefined ? null : next.sinceMs + keepDeadMs);
+  }
+
+  countExpired(queue: WorkQueue): void {
+    this.#replace(queue, { ...queue.record, expired: (queue.record.expired ?? 0) + 1 });
   }
 
   setRecentClaims(queue: WorkQueue, recentClaims: readonly ClaimBatch[], nowMs: number): void {
@@ -138,8 +158,33 @@ export class WorkQueues {
     this.#replace(queue, { ...record, recentClaims, rateFreedMs });
   }
 
-  setTookRetry(queue: WorkQueue, tookRetry: boolean): void {
-    if (tookRetry !== queue.record.tookRetry) this.#replace(queue, { ...queue.record, tookRetry });
+  /** Prepares the queue and the item's tenant for an item whose priority is not normal. */
+  addLevels(queue: WorkQueue, item: QueueItem): void {
+    if (queue.record.levels === undefined) {
+      this.#replace(queue, withLevels(queue.record));
+      this.grow(queue, 0, SURCHARGE.levels);
+    }
+    if (queue.tenants !== null) this.tenants.addLevels(queue, queue.tenants.of(item));
+  }
+
+  /** Advances the turns for the claim of `nextId`. The item must still be ready. */
+  noteClaim(queue: WorkQueue, item: QueueItem, token: number): void {
+    const { record, tenants, nextLevel: turnOf } = queue;
+    const tookRetry = item.retryRank > 0;
+    if (record.levels !== undefined) {
+      const claim = { served: turnOf, tookRetry, turnOf, token };
+      this.#replace(queue, { ...record, levels: levelsAfterClaim(record.levels, queue, claim) });
+    } else if (tenants === null && tookRetry !== record.tookRetry) {
+      this.#replace(queue, { ...record, tookRetry });
+    }
+
+    if (tenants === null) return;
+    this.tenants.noteClaim(tenants.of(item), {
+      served: priorityOf(item),
+      tookRetry,
+      turnOf,
+      token,
+    });
   }
 
   /** The label's few bytes are covered by the size of the shared tenant. */
@@ -163,7 +208,7 @@ export class WorkQueues {
     if (queue.tenantConfig !== null || !this.records.delete(queue.name)) return;
     this.#byName.delete(queue.name);
     this.#byNumber.delete(queue.number);
-    this.grow(queue, -QUEUE_BYTES - queue.name.length, -SURCHARGE.queue);
+    this.grow(queue, -QUEUE_BYTES - queue.name.length, -surchargeOf(queue.record));
   }
 
   item(queue: WorkQueue, id: number): QueueItem | undefined {
@@ -230,10 +275,19 @@ export class WorkQueues {
     reschedule(this.dueByWall, key, prev?.atMs, item?.atMs);
     if (item !== null && stateOf(item) === "delayed") this.delayed.set(key, id);
     else if (prev !== null && stateOf(prev) === "delayed") this.delayed.delete(key);
-    const isDead = item?.dead === true;
-    if (isDead === (prev?.dead === true)) return;
-    if (isDead) this.dead.set(key, id);
-    else this.dead.delete(key);
+    if (prev?.dead || item?.dead) this.#putDead(queue, key, prev, item);
+  }
+
+  #putDead(queue: WorkQueue, key: string, prev: QueueItem | null, item: QueueItem | null): void {
+    if (prev?.dead) {
+      this.dead.delete(key);
+      this.deathOrder.delete(prev);
+    }
+    if (item?.dead) {
+      this.dead.set(key, item.id);
+      this.deathOrder.add(item);
+    }
+    this.#scheduleExpiry(queue);
   }
 
   #count(queue: WorkQueue, item: QueueItem, by: 1 | -1): void {

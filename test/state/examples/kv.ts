@@ -107,6 +107,7 @@ export const kvPermissions = ({ ana, bo }: Grants): PermissionCases<Kind> => ({
     [{ ...steps(), heldBy: { queue: "q", token: 1 } }, "read write lock break work configure"],
     [steps({ op: "push", name: "q", items: [{ value: "" }] }), "append write"],
     [steps({ op: "ack", name: "q", token: 1 }), "work write"],
+    [steps({ op: "push", name: "q", items: [{ value: "", dedupeMode: "replace" }] }), "write"],
     [steps({ op: "draw", name: "s", count: 1 }), "append write"],
     [steps({ op: "append", prefix: "a", value: "", sequence: "s" }), "append write"],
     // What is deleted and put anew is a lock request no more.

@@ -70,6 +70,8 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
           ...dice.maybe(6, () => ({ rateWindowMs: dice.one(0, 2_000, 90_000) })),
           ...dice.maybe(5, () => ({ maxItems: dice.one(3, 100) })),
           ...dice.maybe(3, () => ({ retryMs: dice.one(0, 1_000, 4_000) })),
+          ...dice.maybe(5, () => ({ keepDeadMs: dice.one(0, 1, 600_000) })),
+          ...dice.maybe(3, () => ({ priorityLabel: dice.one("", "level", "level") })),
           ...dice.maybe(5, () => ({ retryMaxMs: dice.one(0, 2_000) })),
         },
         ...dice.maybe(5, () => ({ settings: { paused: true }, by: "ana", why: of.value() })),
@@ -138,6 +140,15 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
       1,
       () => ({ kind: "sequence.drop", name: of.name(), next: 1 + dice.below(12) }),
     ],
+    "queue.cancel": [
+      1,
+      () => ({
+        kind: "queue.cancel",
+        name: of.name(),
+        dedupeKey: dice.one("k", "l"),
+        ...dice.maybe(2, () => ({ includeRunning: true })),
+      }),
+    ],
     "queue.dropKeys": [1, () => ({ kind: "queue.dropKeys", name: of.name() })],
     "sequence.dropKeys": [1, () => ({ kind: "sequence.dropKeys", name: of.name() })],
   };
@@ -151,7 +162,21 @@ const tenantLimits = ({ dice }: Subjects) => ({
 });
 
 export const queuePermissions = (): PermissionCases<Kind> => ({
-  "queue.push": [[{ kind: "queue.push", name: "q", items: [{ value: "" }] }, "append write"]],
+  "queue.push": [
+    [{ kind: "queue.push", name: "q", items: [{ value: "" }] }, "append write"],
+    [
+      { kind: "queue.push", name: "q", items: [{ value: "", dedupeMode: "untilFinished" }] },
+      "append write",
+    ],
+    [
+      {
+        kind: "queue.push",
+        name: "q",
+        items: [{ value: "" }, { value: "", dedupeMode: "replace" }],
+      },
+      "write",
+    ],
+  ],
   "queue.claim": [
     [{ kind: "queue.claim", name: "q", lease: LEASE, limit: 1, asksAgain: false }, "work write"],
   ],
@@ -173,6 +198,7 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   ],
   "sequence.set": [[{ kind: "sequence.set", name: "s", next: 2 }, "write"]],
   "sequence.drop": [[{ kind: "sequence.drop", name: "s", next: 1 }, "write"]],
+  "queue.cancel": [[{ kind: "queue.cancel", name: "q", dedupeKey: "k" }, "write"]],
   "queue.dropKeys": [[{ kind: "queue.dropKeys", name: "q" }, "write"]],
   "sequence.dropKeys": [[{ kind: "sequence.dropKeys", name: "s" }, "write"]],
 });

@@ -11,7 +11,13 @@ export function pushedItems({ dice, value }: Subjects): PushedItem[] {
     ...dice.some(3, () => ({
       value: value(),
       group: dice.one("", "g", "h"),
-      ...dice.maybe(2, () => ({ labels: { tenant: dice.one("a", "b") } })),
+      ...dice.maybe(2, () => ({
+        labels: { tenant: dice.one("a", "b"), level: dice.one("", "high", "LOW") },
+      })),
+      ...dice.maybe(8, () => ({
+        dedupeKey: dice.one("k", "l"),
+        dedupeMode: dice.one(...(["untilFinished", "replace"] as const)),
+      })),
     })),
     {
       value: value(),

@@ -1,17 +1,20 @@
 /** Lists the items and the groups of a work queue. */
 import type { ResultOf } from "holdfast-protocol";
 import {
+  findItem,
   type GroupView,
   type IssuedNumbers,
   type ItemState,
   listGroups,
   listQueueItems,
+  priorityOf,
   type QueueItem,
   type QueueItemList,
   type Refusal,
   searchItems,
   stateOf,
   viewGroup,
+  viewPriorities,
 } from "../../../state/index.js";
 import { type Handler, type PendingCall, readInSteps, reading } from "../../kernel/calls/call.js";
 import type { ReplicaCore } from "../../kernel/core.js";
@@ -19,6 +22,7 @@ import type { ReplicaCore } from "../../kernel/core.js";
 const DEFAULT_ITEMS = 1_000;
 const DEFAULT_GROUPS = 100;
 
+type Item = ResultOf<"queue.items">["items"][number];
 type Group = ResultOf<"queue.groups">["groups"][number];
 
 export const items: Handler<"queue.items"> = (call, params) => {
@@ -29,7 +33,7 @@ export const items: Handler<"queue.items"> = (call, params) => {
 const itemsOfQueue = reading<"queue.items">(
   ({ core }, { name, afterId = 0, limit = DEFAULT_ITEMS, state }) => {
     const found = listQueueItems(core.machine.state, name, afterId, limit, state);
-    return pageView(core, found);
+    return pageView(core, name, found);
   },
 );
 
@@ -43,7 +47,11 @@ function* filteredItems({
   // An empty list would suggest that the tenant has no items, although labelled items may exist.
   if (params.tenant !== undefined && label === "") return NO_TENANT_LABEL;
   const tenant = params.tenant === undefined ? undefined : { label, name: params.tenant };
-  return pageView(core, yield* searchItems(state, { name, group, tenant, only, afterId, limit }));
+  return pageView(
+    core,
+    name,
+    yield* searchItems(state, { name, group, tenant, only, afterId, limit }),
+  );
 }
 
 const NO_TENANT_LABEL: Refusal = {
@@ -55,14 +63,37 @@ const NO_TENANT_LABEL: Refusal = {
   },
 };
 
-const pageView = (core: ReplicaCore, { items, more }: QueueItemList): ResultOf<"queue.items"> => ({
-  items: items.map(item => itemView(core, item)),
+export const find = reading<"queue.find">(({ core }, { name, dedupeKey }) => {
+  const item = findItem(core.machine.state, name, dedupeKey);
+  return item === undefined ? {} : { item: itemViewer(core, name)(item) };
+});
+
+const pageView = (
+  core: ReplicaCore,
+  name: string,
+  { items, more }: QueueItemList,
+): ResultOf<"queue.items"> => ({
+  items: items.map(itemViewer(core, name)),
   more,
 });
 
+/** Adds the fields that depend on the item's queue. */
+function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item {
+  const { state } = core.machine;
+  const hasPriorities = viewPriorities(state, name) !== null;
+  return item => {
+    const { id, dedupeKey } = item;
+    return Object.assign(
+      itemView(core, item),
+      findItem(state, name, dedupeKey)?.id === id ? { dedupeKey } : {},
+      hasPriorities ? { priority: priorityOf(item) } : {},
+    );
+  };
+}
+
 const numbersView = ({ sequence, first, last }: IssuedNumbers) => ({ name: sequence, first, last });
 
-function itemView(core: ReplicaCore, item: QueueItem): ResultOf<"queue.items">["items"][number] {
+function itemView(core: ReplicaCore, item: QueueItem): Item {
   const nowMs = core.clusterNowMs();
   const { id, value, group, labels, attempt, error, dueMs, atMs, numbers } = item;
   const owner = ownerOf(core, item);

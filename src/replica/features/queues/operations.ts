@@ -15,6 +15,7 @@ import {
   type PushedItem,
   type PushedResult,
   tenantSettingsOf,
+  viewPriorities,
   viewRate,
   viewWorkQueue,
   type WorkQueueView,
@@ -43,7 +44,7 @@ import type { LeaseOutcomes, LeaseWaiter } from "../leases/lease-rpc.js";
 import { notRenewed } from "../leases/operations.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { claimItems } from "./claim.js";
-import { groups, items } from "./contents.js";
+import { find, groups, items } from "./contents.js";
 import { recentWorkers } from "./recent-workers.js";
 import { configureTenants, limitTenant, tenants } from "./tenants.js";
 
@@ -185,6 +186,15 @@ export const purge = writing<"queue.purge">(
   result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
 );
 
+const cancel = writing<"queue.cancel">(
+  params => ({ kind: "queue.cancel", ...params }),
+  result => {
+    if (result.kind !== "itemCancelled") return null;
+    const { outcome, id } = result;
+    return id === 0 ? { outcome } : { outcome, id };
+  },
+);
+
 export const dropQueueKeys = writing<"queue.dropkeys">(
   ({ name }) => ({ kind: "queue.dropKeys", name }),
   result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
@@ -255,12 +265,15 @@ function viewOf(
   const since = (ms: number): number => Math.max(0, core.clusterNowMs() - ms);
   const blocking = deadItemsOf(core.machine.state, name, "blocking");
   const rate = viewRate(core.machine.state, name, core.clusterNowMs());
+  const expired = core.machine.state.workQueues.get(name)?.record.expired;
+  const priorities = viewPriorities(core.machine.state, name) ?? undefined;
   const dedupeKeys = countDedupeKeys(core.machine.state, name);
   return {
     name,
     settings,
     ...tenantSettingsOf(tenantConfig),
     ...counts,
+    ...given({ expired, priorities }),
     claimable: claimableItems(core.machine.state, name),
     ...(tenantCount === 0 ? {} : { tenantCount }),
     ...(oldestMs === null ? {} : { oldestMs: since(oldestMs) }),
@@ -321,6 +334,8 @@ export const QUEUE_OPERATIONS: Operations<"queue"> = {
   "queue.list": needing(seeingList, list),
   "queue.groups": needing(({ name }, permissions) => permissions.name(NEED.read, name), groups),
   "queue.items": needing(({ name }, permissions) => permissions.name(NEED.read, name), items),
+  "queue.find": needing(({ name }, permissions) => permissions.name(NEED.read, name), find),
+  "queue.cancel": inLog(cancel),
   "queue.requeue": inLog(requeue),
   "queue.purge": inLog(purge),
   "queue.dropkeys": inLog(dropQueueKeys),

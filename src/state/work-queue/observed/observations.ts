@@ -3,12 +3,12 @@
  * differ between nodes and belongs to no log entry format. Commands see only `QueueObserver`.
  */
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
-import type { QueueItem } from "../item.js";
+import { type ItemState, noItems, type QueueItem, stateOf } from "../item.js";
 import type { QueueObserver } from "../observer.js";
 import { limitedUntilMs } from "../rate.js";
 import { type Hold, SHARED, type Tenant } from "../tenants/tenant.js";
 import type { WorkQueue } from "../work-queue.js";
-import { Deaths } from "./deaths.js";
+import { GroupDeaths } from "./deaths.js";
 import { ObservedTenant } from "./observed-tenant.js";
 import { RetryCounts } from "./retry-counts.js";
 import { awaitsRetry, RetryWaits, Waits, waitingSinceMs } from "./waits.js";
@@ -16,6 +16,8 @@ import { awaitsRetry, RetryWaits, Waits, waitingSinceMs } from "./waits.js";
 class ObservedQueue {
   /** The cluster time at which an attempt last ended, or 0. */
   lastWorkedMs = 0;
+  /** The numbers of high and low items. Null until the queue has had such an item. */
+  levels: Record<"high" | "low", Record<ItemState, number>> | null = null;
   /** For each tenant that waits for its rate limit, the end of that wait. */
   throttledTenants: DeadlineHeap<number> | null = null;
   /** For each tenant that waits although it is not held back, the start of that wait. */
@@ -23,7 +25,7 @@ class ObservedQueue {
 }
 
 export class QueueObservations implements QueueObserver {
-  readonly deaths = new Deaths();
+  readonly deaths = new GroupDeaths();
   /** Both indexes of waits use the number of an item's tenant, or else that of its queue. */
   readonly waits = new Waits();
   readonly retryWaits = new RetryWaits();
@@ -58,6 +60,13 @@ export class QueueObservations implements QueueObserver {
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
     if (item?.dead) this.deaths.add(item);
+
+    const priority = (item ?? prev)?.priority;
+    if (priority === undefined) return;
+    const seen = this.ofQueue(queue);
+    seen.levels ??= { high: noItems(), low: noItems() };
+    if (prev !== null) seen.levels[priority][stateOf(prev)]--;
+    if (item !== null) seen.levels[priority][stateOf(item)]++;
   }
 
   attemptEnded(queue: WorkQueue): void {

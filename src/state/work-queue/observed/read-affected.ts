@@ -34,9 +34,8 @@ export function countDeaths(
 ): { readonly groups: number; readonly recent: number } {
   const queue = workQueues.get(name);
   if (queue === undefined) return { groups: 0, recent: 0 };
-  const { deaths } = observed;
   return {
-    groups: deaths.countGroups(queue.number),
-    recent: deaths.countAfter(queue.number, afterMs),
+    groups: observed.deaths.countGroups(queue.number),
+    recent: workQueues.deathOrder.countAfter(queue.number, afterMs),
   };
 }

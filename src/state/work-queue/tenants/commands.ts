@@ -8,8 +8,8 @@ import { checkPlainName, invalid, invalidBecause } from "../../kv/check.js";
 import type { ReadonlyState, ReplicatedState } from "../../replicated-state.js";
 import { type InSteps, inSteps, type Steps } from "../../steps.js";
 import { WORK } from "../../work.js";
-import { changedPause, checkPauseReason, pauseBytes } from "../pause.js";
-import { checkRate } from "../rate.js";
+import { changedPause, pauseBytes } from "../pause.js";
+import { checkPauseReason, checkRate } from "../setting-checks.js";
 import { wakeWorkers } from "../transition.js";
 import { type WorkQueue } from "../work-queue.js";
 import {

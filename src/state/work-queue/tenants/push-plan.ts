@@ -1,7 +1,6 @@
 /** Checks the pushes and acknowledgements of one command against the limits of tenants. */
 import { type Refusal, refuse } from "../../command/result.js";
 import type { WorkQueue } from "../work-queue.js";
-import { SHARED } from "./tenant.js";
 import { MAX_TENANTS } from "./tenant-table.js";
 
 export class TenantPlan {
@@ -10,7 +9,6 @@ export class TenantPlan {
 
   /** Counts an item that is added or removed. Returns true if the item creates its tenant. */
   count(queue: WorkQueue, name: string, by: 1 | -1): boolean {
-    if (name === SHARED) return false;
     const sizes = this.#sizes.get(queue) ?? new Map<string, number>();
     const before = sizes.get(name);
     this.#sizes.set(queue, sizes.set(name, (before ?? 0) + by));

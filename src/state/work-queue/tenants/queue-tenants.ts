@@ -2,7 +2,9 @@
  * The tenants of one queue, and the indexes that choose among them. A tenant that is held back
  * leaves `#turns`, so a claim never looks at it.
  */
+
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
+import type { Priority } from "../priorities.js";
 import type { Tenant } from "./tenant.js";
 
 export class QueueTenants {
@@ -11,10 +13,12 @@ export class QueueTenants {
   readonly byName = new Map<string, Tenant>();
   /** The sum of the tenants' claimable items. */
   claimable = 0;
+  /** The number of tenants that have claimable items. */
+  eligible = 0;
   /** The tenants of all queues. */
   readonly #byNumber: ReadonlyMap<number, Tenant>;
-  /** The turns of the tenants that have claimable items. */
-  readonly #turns = new DeadlineHeap<number>();
+  /** The turns of the tenants that have claimable items, for each level that has been used. */
+  readonly #turns: { [Level in Priority]?: DeadlineHeap<number> } = {};
 
   constructor(shared: Tenant, byNumber: ReadonlyMap<number, Tenant>) {
     this.shared = shared;
@@ -26,23 +30,26 @@ export class QueueTenants {
     return tenant === undefined ? this.shared : (this.#byNumber.get(tenant) as Tenant);
   }
 
-  /** The tenant whose item is claimed next. */
-  get next(): Tenant | undefined {
-    return this.#byNumber.get(this.#turns.nextId() ?? 0);
-  }
-
-  /** The number of tenants that have claimable items. */
-  get eligible(): number {
-    return this.#turns.size;
+  /** Returns the tenant whose turn it is in this level. */
+  next(priority: Priority): Tenant | undefined {
+    return this.#byNumber.get(this.#turns[priority]?.nextId() ?? 0);
   }
 
   /** Must follow every change of a tenant's record, limits or items. */
   update(tenant: Tenant, returnDelaysTenant: boolean): void {
-    this.claimable -= tenant.claimable;
+    const before = tenant.claimable;
     tenant.update(returnDelaysTenant);
-    this.claimable += tenant.claimable;
+    this.claimable += tenant.claimable - before;
+    this.eligible += Math.sign(tenant.claimable) - Math.sign(before);
 
-    const { number, turn } = tenant.record;
-    this.#turns.setOrDelete(number, tenant.claimable > 0 ? turn : null);
+    this.#updateTurn(tenant, "normal");
+    if (tenant.record.levels === undefined) return;
+    this.#updateTurn(tenant, "high");
+    this.#updateTurn(tenant, "low");
+  }
+
+  #updateTurn(tenant: Tenant, priority: Priority): void {
+    this.#turns[priority] ??= new DeadlineHeap();
+    this.#turns[priority].setOrDelete(tenant.record.number, tenant.turnAt(priority));
   }
 }

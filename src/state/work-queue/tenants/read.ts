@@ -1,6 +1,5 @@
 /** Lists the tenants of a work queue. Entries may be applied between two steps of a listing. */
 
-import { SURCHARGE } from "../../budget/surcharges.js";
 import { ByteBudget } from "../../byte-budget.js";
 import type { ObservedState } from "../../observed-state.js";
 import type { ReadonlyState } from "../../replicated-state.js";
@@ -8,11 +7,11 @@ import { type ItemState, noItems } from "../item.js";
 import type { ObservedTenant } from "../observed/observed-tenant.js";
 import { pauseBytes, type QueuePause } from "../pause.js";
 import { limitedUntilMs } from "../rate.js";
-import { type WorkQueue } from "../work-queue.js";
+import type { WorkQueue } from "../work-queue.js";
 import { Worst } from "../worst.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
 import { type Hold, SHARED, type Tenant, type TenantRecord, tenantKey } from "./tenant.js";
-import { tenantBytes } from "./tenant-table.js";
+import { tenantBytes, tenantSurcharge } from "./tenant-table.js";
 
 const TENANTS_PER_STEP = 1_000;
 const VIEW_BYTES = 400;
@@ -103,7 +102,7 @@ export function viewTenant(state: ObservedState, name: string, tenant: string): 
 export function idleTenantCharge(state: ReadonlyState, record: TenantRecord): number {
   const { name, number, pause } = record;
   if (name === SHARED || state.workQueues.tenants.get(number)?.size !== 0) return 0;
-  return tenantBytes(name) + pauseBytes(pause) + SURCHARGE.tenant;
+  return tenantBytes(name) + pauseBytes(pause) + tenantSurcharge(record);
 }
 
 /** Returns the first `count` names after `after`. The shared tenant's name is never after it. */

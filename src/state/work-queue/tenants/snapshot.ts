@@ -1,11 +1,13 @@
 /** Encodes the settings of tenants and their records. `WORK_QUEUES` stores both. */
 
 import type { Reader, Writer } from "../../../base/codec.js";
-import { flagged, flags, list, struct, yesOrNo } from "../../command/field.js";
+import { flagged, flaggedSince, flags, list, struct, yesOrNo } from "../../command/field.js";
+import { SINCE } from "../../formats.js";
 import { storedText } from "../../snapshot/fields.js";
 import { readText } from "../../snapshot/format.js";
 import type { ReadField } from "../../snapshot/section.js";
 import { pauseRecord } from "../pause.js";
+import { levelsRecord } from "../priorities.js";
 import { batchRecord, NO_RATE } from "../rate.js";
 import { tenantLimits } from "./declarations.js";
 import type { TenantRecord } from "./tenant.js";
@@ -23,10 +25,11 @@ const optionalParts = struct({
   recentClaims: flagged(1, list(batchRecord, 2, MAX_TENANT_BATCHES), all => all.length > 0),
   exception: flagged(2, tenantLimits),
   pause: flagged(4, pauseRecord),
+  levels: flaggedSince(SINCE.priorities, 8, levelsRecord),
 });
 
 export function writeTenant(into: Writer, record: TenantRecord): void {
-  const { recentClaims, exception, pause } = record;
+  const { recentClaims, exception, pause, levels } = record;
   into.count(record.queue);
   into.count(record.number);
   into.string(record.name);
@@ -36,6 +39,7 @@ export function writeTenant(into: Writer, record: TenantRecord): void {
     recentClaims,
     ...(exception === null ? {} : { exception }),
     ...(pause === null ? {} : { pause }),
+    ...(levels === undefined ? {} : { levels }),
   });
 }
 
@@ -47,5 +51,8 @@ export function readTenant(from: Reader, read: ReadField): TenantRecord {
   const tookRetry = from.boolean("tookRetry");
   const parts = read(optionalParts, from);
   const { recentClaims = NO_RATE.recentClaims, exception = null, pause = null } = parts;
+  const { levels } = parts;
+  if (levels !== undefined)
+    return { queue, number, name, turn, tookRetry, recentClaims, exception, pause, levels };
   return { queue, number, name, turn, tookRetry, recentClaims, exception, pause };
 }

@@ -8,11 +8,12 @@ import { SURCHARGE } from "../../budget/surcharges.js";
 import type { Labels } from "../../command/command.js";
 import { KeyMap } from "../../kv/key-map.js";
 import { ClaimOrder } from "../claim-order.js";
-import { type QueueItem, stateOf } from "../item.js";
+import { labelOf, type QueueItem, stateOf } from "../item.js";
 import type { QueueObserver } from "../observer.js";
 import { pauseBytes } from "../pause.js";
+import { type LevelClaim, levelsAfterClaim, withLevels } from "../priorities.js";
 import { claimsInWindow, NO_RATE, rateDeadlineMs, withClaims } from "../rate.js";
-import { type WorkQueue } from "../work-queue.js";
+import type { WorkQueue } from "../work-queue.js";
 import { limitsOf, NO_LIMITS, type TenantConfig } from "./limits.js";
 import { QueueTenants } from "./queue-tenants.js";
 import { SHARED, Tenant, type TenantRecord } from "./tenant.js";
@@ -28,9 +29,9 @@ const TENANT_BYTES = 200;
 /** The size of a tenant without its surcharge. The record and its key both contain the name. */
 export const tenantBytes = (name: string): number => TENANT_BYTES + 2 * name.length;
 
-/** Returns the value of a label, or "" if there is no such label. */
-export const labelOf = (labels: Labels | null | undefined, label: string): string =>
-  labels && Object.hasOwn(labels, label) ? (labels[label] as string) : "";
+/** The shared tenant uses the claim orders of its queue, which is charged for them. */
+export const tenantSurcharge = ({ name, levels }: TenantRecord): number =>
+  SURCHARGE.tenant + (levels === undefined || name === SHARED ? 0 : SURCHARGE.levels);
 
 /** Returns the tenant that a push with these labels would join. */
 export const tenantToJoin = (
@@ -68,7 +69,7 @@ export class TenantTable {
     const found = name === SHARED ? queue.tenants?.shared : queue.tenants?.byName.get(name);
     if (found !== undefined) return found;
     const turn = this.#owner.next();
-    return this.add(queue, {
+    const record = {
       queue: queue.number,
       number: name === SHARED ? queue.number : turn,
       name,
@@ -77,7 +78,17 @@ export class TenantTable {
       recentClaims: NO_RATE.recentClaims,
       exception: null,
       pause: null,
-    });
+    };
+    // The backlog that the shared tenant takes over can have priorities.
+    const hasLevels = name === SHARED && queue.record.levels !== undefined;
+    return this.add(queue, hasLevels ? withLevels(record) : record);
+  }
+
+  addLevels(queue: WorkQueue, tenant: Tenant): void {
+    const { record } = tenant;
+    if (record.levels !== undefined) return;
+    this.#store(tenant, withLevels(record));
+    this.#owner.grow(queue, 0, tenantSurcharge(tenant.record) - tenantSurcharge(record));
   }
 
   /** The shared tenant must come first. It takes over the queue's items without visiting them. */
@@ -94,7 +105,7 @@ export class TenantTable {
       queue.tenants.byName.set(name, tenant);
     }
     this.#byNumber.set(number, tenant);
-    this.#owner.grow(queue, tenantBytes(name) + pauseBytes(record.pause), SURCHARGE.tenant);
+    this.#owner.grow(queue, tenantBytes(name) + pauseBytes(record.pause), tenantSurcharge(record));
     this.records.set(tenant.key, record);
     this.#applyLimits(queue, tenant);
     return tenant;
@@ -130,15 +141,19 @@ export class TenantTable {
    * Sends the tenant behind all others, and counts the claim against its rate. The claimed item
    * must be stored next, because only that updates the indexes.
    */
-  noteClaim(tenant: Tenant, token: number, tookRetry: boolean): void {
-    const { record, settings } = tenant;
+  noteClaim(tenant: Tenant, claim: LevelClaim): void {
+    const { order, record, settings } = tenant;
     let { recentClaims } = record;
     if (settings.rateLimit !== undefined) {
       const nowMs = this.#nowMs();
       const counted = { settings, recentClaims: claimsInWindow(tenant, nowMs) };
       recentClaims = withClaims(counted, nowMs, 1, BATCHES_PER_WINDOW, MAX_TENANT_BATCHES);
     }
-    this.#store(tenant, { ...record, turn: token, tookRetry, recentClaims });
+
+    const { token, tookRetry } = claim;
+    const levels = record.levels && levelsAfterClaim(record.levels, order, claim);
+    if (levels !== undefined) this.#store(tenant, { ...record, levels, recentClaims });
+    else this.#store(tenant, { ...record, turn: token, tookRetry, recentClaims });
     if (recentClaims.length > 0) this.#scheduleRate(tenant);
   }
 
@@ -190,10 +205,11 @@ export class TenantTable {
     this.#owner.setTenantConfig(queue, null);
   }
 
-  #delete(queue: WorkQueue, { key, record: { name, number } }: Tenant): void {
+  #delete(queue: WorkQueue, { key, record }: Tenant): void {
+    const { name, number } = record;
     this.records.delete(key);
     this.#byNumber.delete(number);
-    this.#owner.grow(queue, -tenantBytes(name), -SURCHARGE.tenant);
+    this.#owner.grow(queue, -tenantBytes(name), -tenantSurcharge(record));
   }
 }
 

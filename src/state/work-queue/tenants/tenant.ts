@@ -3,7 +3,8 @@
 import { eightBytes } from "../../kv/number-key.js";
 import type { ClaimOrder } from "../claim-order.js";
 import { noItems } from "../item.js";
-import { type QueuePause } from "../pause.js";
+import type { QueuePause } from "../pause.js";
+import type { Levels, Priority } from "../priorities.js";
 import { type ClaimBatch, capacityOf, type Rated } from "../rate.js";
 import { NO_LIMITS, type TenantLimits } from "./limits.js";
 
@@ -25,6 +26,7 @@ export interface TenantRecord {
   readonly exception: TenantLimits | null;
   /** Null unless the tenant is paused. */
   readonly pause: QueuePause | null;
+  readonly levels?: Levels;
 }
 
 /** A limit of the tenant itself. `returned` is the delay of an item that a worker has returned. */
@@ -70,6 +72,12 @@ export class Tenant implements Rated {
     const { name, exception, pause, recentClaims } = this.record;
     if (this.size > 0 || name === SHARED) return false;
     return exception === null && pause === null && recentClaims.length === 0;
+  }
+
+  /** Returns null unless the tenant has a claimable item of this priority. */
+  turnAt(priority: Priority): number | null {
+    if (this.claimable === 0 || !this.order.offers(priority)) return null;
+    return (this.record.levels?.[priority] ?? this.record).turn;
   }
 
   /** Recomputes `claimable` and `heldBy`. */

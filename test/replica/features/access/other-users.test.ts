@@ -138,6 +138,7 @@ const DENIED: Partial<Record<OperationName, Attempts>> = {
   "queue.nack": of => [of.claim],
   "queue.requeue": of => [{ name: QUEUE, ids: [of.item.id] }],
   "queue.purge": of => [{ name: QUEUE, ids: [of.item.id] }],
+  "queue.cancel": () => [{ name: QUEUE, dedupeKey: "k", includeRunning: true }],
   "queue.dropkeys": () => [{ name: QUEUE }],
   "sequence.dropkeys": () => [{ name: "app/n" }],
   "queue.configuretenants": () => [{ name: QUEUE, label: "tenant" }],

@@ -1,0 +1,73 @@
+/** Orders dead items by the time of their death. It decides which item expires next. */
+import { KeyMap } from "../kv/key-map.js";
+import { eightBytes } from "../kv/number-key.js";
+import type { QueueItem } from "./item.js";
+
+/** A summary of one or more dead items. */
+export interface DeadItems {
+  readonly count: number;
+  /** The items that died first and last. */
+  readonly first: QueueItem;
+  readonly last: QueueItem;
+}
+
+/** Sorts after every encoded number. */
+export const END = "\xff";
+
+const kindPrefix = (queue: number, blocks: boolean): string =>
+  eightBytes(queue) + (blocks ? "b" : "d");
+
+/** Unlike `+`, `join` returns a flat string, which does not keep its parts in memory. */
+export const keyOf = (prefix: string, { sinceMs, id }: QueueItem): string =>
+  [prefix, eightBytes(sinceMs), eightBytes(id)].join("");
+
+export class DeathOrder {
+  readonly #byKind = new KeyMap<QueueItem>();
+
+  add(item: QueueItem): void {
+    this.#byKind.set(keyOf(kindPrefix(item.queue, item.blocks), item), item);
+  }
+
+  delete(item: QueueItem): void {
+    this.#byKind.delete(keyOf(kindPrefix(item.queue, item.blocks), item));
+  }
+
+  /** An item that blocks its group never expires, because that would break the group's order. */
+  nextToExpire(queue: number): QueueItem | undefined {
+    const prefix = kindPrefix(queue, false);
+    return outermost(this.#byKind, "scan", prefix, prefix + END);
+  }
+
+  /** Counts the items that died after `ms` and do not block. */
+  countAfter(queue: number, ms: number): number {
+    const prefix = kindPrefix(queue, false);
+    return this.#byKind.count(prefix + eightBytes(Math.max(0, ms + 1)), prefix + END);
+  }
+
+  /** Summarizes either the dead items that block their groups, or all other dead items. */
+  ofQueue(queue: number, blocks: boolean): DeadItems | null {
+    return summarize(this.#byKind, kindPrefix(queue, blocks));
+  }
+}
+
+export function summarize(items: KeyMap<QueueItem>, prefix: string): DeadItems | null {
+  const to = prefix + END;
+  const first = outermost(items, "scan", prefix, to);
+  if (first === undefined) return null;
+  const last = outermost(items, "scanBackward", prefix, to) ?? first;
+  return { count: items.count(prefix, to), first, last };
+}
+
+export function outermost(
+  items: KeyMap<QueueItem>,
+  direction: "scan" | "scanBackward",
+  from: string,
+  to: string,
+): QueueItem | undefined {
+  let found: QueueItem | undefined;
+  items[direction](from, to, (_key, item) => {
+    found = item;
+    return false;
+  });
+  return found;
+}

@@ -1,0 +1,152 @@
+/** Validates and adds pushed items. `push-growth.ts` predicts what `push` does. */
+import type { Refusal } from "../command/result.js";
+import { checkValue, invalid, invalidBecause } from "../kv/check.js";
+import { checkShown } from "../lease/lease-commands.js";
+import type { ReplicatedState } from "../replicated-state.js";
+import { enqueue, remove } from "./changes.js";
+import { type KeyHolder, MAX_DEDUPE_MS, newKey, replacedItem } from "./dedupe-keys.js";
+import { atPriority, inTenant, labelOf, NO_NUMBERS, type QueueItem } from "./item.js";
+import { PRIORITIES, type Priority } from "./priorities.js";
+import { reportBacklog } from "./reports.js";
+import { MAX_DELAY_MS } from "./settings.js";
+import type { PushedItem } from "./step-codec.js";
+import { SHARED } from "./tenants/tenant.js";
+import { tenantToJoin } from "./tenants/tenant-table.js";
+import { transition } from "./transition.js";
+import type { WorkQueue } from "./work-queue.js";
+
+export function checkPushed(
+  state: ReplicatedState,
+  name: string,
+  items: readonly PushedItem[],
+): Refusal | null {
+  if (items.length === 0) return invalid("items");
+  const queue = state.workQueues.get(name);
+  for (const item of items) {
+    const refused = checkItem(state, item) ?? checkPriority(queue, item);
+    if (refused !== null) return refused;
+  }
+  return null;
+}
+
+function checkItem(state: ReplicatedState, item: PushedItem): Refusal | null {
+  const { value, group = "", dedupeKey = "", delayMs = 0, dedupeMs = 0, atMs, labels } = item;
+  const refused =
+    checkValue(state, value) ??
+    checkTime(state, atMs, delayMs) ??
+    (labels === undefined ? null : checkShown(state, "", labels));
+  if (refused !== null) return refused;
+
+  const { maxOwnerBytes } = state.limits;
+  if (group.length > maxOwnerBytes) return invalid("group");
+  if (dedupeKey.length > maxOwnerBytes) return invalid("dedupeKey");
+  if (delayMs > MAX_DELAY_MS) return invalid("delayMs");
+  if (dedupeMs > MAX_DEDUPE_MS) return invalid("dedupeMs");
+  if (item.dedupeMode !== undefined && dedupeKey === "")
+    return invalidBecause("dedupeMode", "it applies only to a key; also give dedupeKey");
+  return null;
+}
+
+/** Returns undefined if the item's label names no level. */
+export function pushedPriority(
+  queue: WorkQueue | undefined,
+  { labels }: PushedItem,
+): Priority | undefined {
+  const label = queue?.settings.priorityLabel;
+  if (label === undefined) return "normal";
+  const text = labelOf(labels, label).trim().toLowerCase() || "normal";
+  return PRIORITIES.find(priority => priority === text);
+}
+
+function checkPriority(queue: WorkQueue | undefined, item: PushedItem): Refusal | null {
+  if (pushedPriority(queue, item) !== undefined) return null;
+  const problem = `the label ${queue?.settings.priorityLabel} sets the item's priority, and must be high, normal or low`;
+  return invalidBecause("labels", problem);
+}
+
+function checkTime(
+  { wallTimeMs }: ReplicatedState,
+  atMs: number | undefined,
+  delayMs: number,
+): Refusal | null {
+  if (atMs === undefined) return null;
+  const reject = (problem: string) => invalidBecause("atMs", problem);
+  if (delayMs > 0) return reject("give either a time or a delay, not both");
+  return atMs - wallTimeMs > MAX_DELAY_MS
+    ? reject("the time is more than 366 days ahead of the leader's clock")
+    : null;
+}
+
+export function newItem(
+  { clusterTimeMs, wallTimeMs }: ReplicatedState,
+  item: PushedItem,
+  queue = 0,
+  id = 0,
+): QueueItem {
+  const { value, group = "", dedupeKey = "", delayMs = 0, atMs = 0 } = item;
+  return {
+    queue,
+    id,
+    value,
+    group,
+    dedupeKey,
+    labels: item.labels ?? null,
+    pushedMs: clusterTimeMs,
+    groupPosition: 0,
+    rank: 0,
+    retryRank: 0,
+    attempt: 0,
+    token: 0,
+    lease: "",
+    dueMs: delayMs === 0 ? 0 : clusterTimeMs + delayMs,
+    atMs: atMs > wallTimeMs ? atMs : 0,
+    dead: false,
+    blocks: false,
+    sinceMs: clusterTimeMs,
+    error: "",
+    numbers: NO_NUMBERS,
+    crashes: 0,
+    isIsolated: false,
+    nextIsolated: "",
+  };
+}
+
+/** Adds an item that is not a duplicate, and returns its id. `holder` has its key so far. */
+export function push(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  pushed: PushedItem,
+  holder: KeyHolder | undefined,
+): number {
+  const item = addItem(state, queue, pushed);
+
+  // The replaced item goes second, so that its tenant is not deleted and keeps its turn.
+  if (holder !== undefined) {
+    state.workQueues.freeKey(holder.key);
+    const replaced = replacedItem(holder);
+    if (replaced !== undefined) remove(state, queue, replaced, "deleted");
+  }
+
+  if (item.dedupeKey !== "") state.workQueues.takeKey(newKey(item, pushed));
+  return item.id;
+}
+
+function addItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): QueueItem {
+  const { workQueues } = state;
+  const name = tenantToJoin(queue.tenantConfig, pushed.labels);
+  const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
+  const id = workQueues.next();
+  const priority = pushedPriority(queue, pushed) ?? "normal";
+  const item = atPriority(inTenant(newItem(state, pushed, queue.number, id), tenant), priority);
+  if (priority !== "normal") workQueues.addLevels(queue, item);
+
+  if (item.dueMs > 0 || item.atMs > 0) transition(state, queue, null, item);
+  else enqueue(state, queue, null, { ...item, groupPosition: id });
+
+  reportBacklog(state, queue, 1);
+  if (name === SHARED && queue.tenantConfig?.isOn === true) {
+    const { label } = queue.tenantConfig;
+    state.applying.out.pushedUnlabelled?.({ queue: queue.number, label, labels: item.labels });
+  }
+  return item;
+}
