@@ -70,7 +70,7 @@ test("a wait tells the first event of all that it watches, whichever came first"
   );
   expect(response.headers).toMatchObject({
     "x-etcd-index": `${rev(20)}`,
-    "x-etcd-cluster-id": /./,
+    "x-etcd-cluster-id": expect.stringMatching(/./),
   });
   expect(watches.map(({ params }) => params)).toEqual([
     { key: "/a", prev: true, from: rev(15) },

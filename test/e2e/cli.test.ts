@@ -22,7 +22,10 @@ afterAll(() => cluster.close());
 
 describe("keys", () => {
   test("are written, read, listed and deleted", async () => {
-    expect(await run("put", "a/1", "one")).toMatchObject({ code: 0, out: /^created at/ });
+    expect(await run("put", "a/1", "one")).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/^created at/),
+    });
     expect((await run("put", "a/1", "two")).out).toMatch(/^updated at revision \d+\n$/);
     await run("put", "a/2", "2");
     expect(await run("get", "a/1")).toMatchObject({ code: 0, out: "two" });
