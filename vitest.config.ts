@@ -61,6 +61,7 @@ const builtThreads: Plugin = {
 };
 
 const CPU_TIME = "test/cpu-time.ts";
+const CAPTURE = process.env.CAPTURE_LOGS === undefined ? [] : ["test/state/recorded/capture.ts"];
 
 const shared = {
   environment: "node",
@@ -105,7 +106,7 @@ export default defineConfig({
             "--min-semi-space-size=64",
             "--max-semi-space-size=64",
           ],
-          setupFiles: [CPU_TIME, "test/seed.ts"],
+          setupFiles: [CPU_TIME, "test/seed.ts", ...CAPTURE],
           include: ["test/**/*.test.ts"],
           exclude: [`${WITH_PROCESSES}/**`, `${MEASURING_HEAP}/**`],
           // The timeouts only end a test that hangs, and must not fail a test on a busy machine.

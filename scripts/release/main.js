@@ -1,4 +1,7 @@
 // `npm run release -- VERSION`. See "Making a release" in CONTRIBUTING.md.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { ROOT, run } from "../test/commands.js";
 import { moveTo } from "./checkout.js";
 import { isDevelopment } from "./versions.js";
@@ -26,10 +29,22 @@ async function record(release) {
   await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
   await step("format the responses", [...biome, `test/compat/releases/${release}.json`]);
   await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
-  await step("record random log entries", [...vitest, "test/state/released"], {
-    ...env,
-    RECORD_RELEASE: release,
-  });
+
+  const captures = mkdtempSync(join(tmpdir(), "holdfast-logs-"));
+  try {
+    const tests = ["--project", "unit", "test/state/", "test/replica/features/"];
+    await step("capture the logs of tests", [...vitest, ...tests], {
+      ...env,
+      CAPTURE_LOGS: captures,
+    });
+    await step("record the logs", [...vitest, "test/state/released"], {
+      ...env,
+      RECORD_RELEASE: release,
+      CAPTURED_LOGS: captures,
+    });
+  } finally {
+    rmSync(captures, { recursive: true });
+  }
 }
 
 const [version, ...rest] = process.argv.slice(2);

@@ -387,6 +387,13 @@ export const SUITES = [
     covers: [],
   },
   {
+    name: "recorded-logs",
+    about: "the recorded logs reach every function that applies commands (release check)",
+    isForRelease: true,
+    files: tests("compat", "log-coverage"),
+    covers: [],
+  },
+  {
     name: "file-systems",
     about: "full and damaged volumes of ext4 and XFS, which needs root (release check)",
     isForRelease: true,

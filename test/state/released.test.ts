@@ -5,14 +5,12 @@
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { describe, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import { Driver } from "./driver.js";
 import { FOREST_LIMITS, forest } from "./random/forest.js";
 import { type RecordedLog, recordLogs } from "./random/record.js";
-import { QUEUE_LOGS } from "./recorded/queues.js";
-import { readRecording, writeRecording } from "./recorded/recording.js";
+import { RELEASES, readRecording, recordingFiles } from "./recorded/recording.js";
 import { replayLog } from "./recorded/replay.js";
-import { record } from "./recorded/scenario.js";
 
 const recorded = new URL("./testdata/released-entries.base64", import.meta.url);
 
@@ -39,14 +37,14 @@ test("entries of the first release lead to the state that it recorded", () => {
   expect(driver.machine.entryFormat).toBe(2);
 });
 
-const RELEASES = new URL("../compat/releases/", import.meta.url);
 const logsOf = (release: string) => new URL(`${release}.entries.gz`, RELEASES);
 
-const { RECORD_RELEASE } = process.env;
+const { RECORD_RELEASE, CAPTURED_LOGS } = process.env;
 // The flag keeps newer code from overwriting the logs of a release.
 if (RECORD_RELEASE !== undefined) {
   writeFileSync(logsOf(RECORD_RELEASE), gzipSync(JSON.stringify(recordLogs())), { flag: "wx" });
-  writeRecording(new URL(`${RECORD_RELEASE}.queues.logs.br`, RELEASES), record(QUEUE_LOGS));
+  const { recordRelease } = await import("./recorded/record-release.js");
+  await recordRelease(RECORD_RELEASE, CAPTURED_LOGS);
 }
 
 const releases = readdirSync(RELEASES).flatMap(file => file.match(/.+(?=\.entries\.gz$)/) ?? []);
@@ -62,15 +60,11 @@ test.each(releases)("random logs lead to the states that %s recorded", release =
   }
 });
 
-describe.each(readdirSync(RELEASES).filter(file => file.endsWith(".logs.br")))("%s", file => {
-  test.each([
-    ["without interruption", false],
-    ["with reloads from snapshots", true],
-  ])("leads to the recorded states and results %s", (_title, reloads) => {
-    const { fields, logs } = readRecording(new URL(file, RELEASES));
-    expect(logs).not.toHaveLength(0);
-    for (const log of logs) replayLog(log, new Set(fields), reloads);
-  });
+test.each(recordingFiles())("%s leads to the recorded states, results and events", file => {
+  const recording = readRecording(new URL(file, RELEASES));
+  const fields = new Set(recording.fields);
+  expect(recording.logs).not.toHaveLength(0);
+  for (const log of recording.logs) replayLog(log, fields, 3);
 });
 
 // The digests were recorded with release 0.3.0, and must never be recorded again with newer code.

@@ -6,16 +6,25 @@ import {
   type CommandResult,
   ENTRY_FORMAT,
   encodeCommand,
+  LOCAL_ADMIN,
   nextDeadlineMs,
   type ReadonlyState,
+  SILENT,
+  StateDigest,
   type StateMachine,
 } from "../../../src/state/index.js";
-import type { Step } from "../driver.js";
+import { restored, type Step } from "../driver.js";
 import { Player } from "./player.js";
 import type { Entry, Log } from "./recording.js";
 
-const CHECKPOINT_INTERVAL = 50;
+const HASHES_PER_CHECKPOINT = 7;
 const scratch = new Writer(nodeBytes);
+
+function encoded({ command, request, caller }: Step, number: number): Uint8Array {
+  // The bytes of this boot ID need no escapes in JSON.
+  const origin = { boot: 0x202020202020, number, ...(caller && { caller }) };
+  return encodeCommand(scratch, command, origin, request ?? null);
+}
 
 export class LogWriter {
   format: number = ENTRY_FORMAT;
@@ -39,6 +48,11 @@ export class LogWriter {
     return this.machine.state;
   }
 
+  /** The cluster time of the next entry. */
+  get nowMs(): number {
+    return this.#player.nowMs + this.#elapsedMs;
+  }
+
   /** The wall time of the next entry. */
   get wallMs(): number {
     return this.#player.wallMs + this.#elapsedMs + this.#wallStepMs;
@@ -54,7 +68,7 @@ export class LogWriter {
 
   /** Adds an entry just before the next deadline, and gives the next entry exactly its time. */
   waitForDeadline(maxMs: number): void {
-    const ms = nextDeadlineMs(this.state) - this.#player.nowMs - this.#elapsedMs;
+    const ms = nextDeadlineMs(this.state) - this.nowMs;
     if (ms < 1 || ms > maxMs) return;
     this.wait(ms - 1);
     this.apply();
@@ -68,13 +82,40 @@ export class LogWriter {
 
   /** Adds one entry. */
   apply(...steps: Step[]): CommandResult[] {
-    const entry = this.#entryOf(steps);
+    return this.add(this.#entryOf(steps));
+  }
+
+  add(entry: Entry): CommandResult[] {
     const results = this.#player.apply(entry);
     this.#lines.push(entry);
     this.#elapsedMs = 0;
     this.#wallStepMs = 0;
-    if (this.machine.appliedIndex % CHECKPOINT_INTERVAL === 0) this.checkpoint();
+    const interval = HASHES_PER_CHECKPOINT * this.#head.hashInterval + 1;
+    if (this.machine.appliedIndex % interval === 0) this.checkpoint();
     return results;
+  }
+
+  /** Tries an entry on a copy of the state, and returns whether its last command succeeds. */
+  accepts(...steps: Step[]): boolean {
+    const copy = restored(this.machine, 65_536);
+    let isAccepted = false;
+    copy.apply(copy.appliedIndex + 1, this.#player.payloadOf(this.#entryOf(steps)), {
+      ...SILENT,
+      answer(_boot, _number, result) {
+        isAccepted = result.kind !== "refused";
+      },
+    });
+    return isAccepted;
+  }
+
+  /** Skips a command of the next entry, which must contain `steps`. Position 0 skips deadlines. */
+  skip(steps: readonly Step[], position: number, suffix: string): void {
+    const digest = new StateDigest();
+    digest.add(this.#framesOf(steps)[position - 1] ?? this.#player.payloadOf(this.#entryOf(steps)));
+    const checksum = digest.toString().slice(0, 8);
+    const skip = `${this.machine.appliedIndex + 1}.${position}.${checksum}${suffix}`;
+    this.machine.skip([skip]);
+    this.#lines.push({ skip });
   }
 
   checkpoint(): void {
@@ -86,13 +127,15 @@ export class LogWriter {
     return { ...this.#head, lines: this.#lines };
   }
 
+  /** With access control, a step without a caller comes from an administrator. */
+  #framesOf(steps: readonly Step[]): Uint8Array[] {
+    const admin = this.machine.access.mode === "on" && { caller: LOCAL_ADMIN };
+    return steps.map((step, number) => encoded({ ...admin, ...step }, number));
+  }
+
   #entryOf(steps: readonly Step[]): Entry {
     const frames = new Writer(nodeBytes);
-    for (const [number, { command, request = null, caller }] of steps.entries()) {
-      // These bytes need no escapes in JSON.
-      const origin = { boot: 0x202020202020, number, ...(caller && { caller }) };
-      frames.array(encodeCommand(scratch, command, origin, request));
-    }
+    for (const frame of this.#framesOf(steps)) frames.array(frame);
     const commands = Buffer.from(frames.view()).toString("latin1");
     return [this.format, this.#elapsedMs, this.#wallStepMs, commands];
   }

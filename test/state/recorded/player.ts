@@ -15,11 +15,13 @@ export class Player {
   readonly transcript: Transcript;
   readonly #states = createHash("sha256");
   readonly #hashInterval: number;
+  readonly #includesWork: boolean;
 
   constructor(log: Pick<Log, "limits" | "hashInterval">, includes: FieldFilter) {
     this.machine = new StateMachine(nodeBytes, { ...STATE_LIMITS, ...log.limits });
     this.transcript = new Transcript(includes);
     this.#hashInterval = log.hashInterval;
+    this.#includesWork = includes("entry.work");
   }
 
   payloadOf([format, elapsedMs, wallStepMs, commands]: Entry): Uint8Array {
@@ -37,11 +39,13 @@ export class Player {
     if (stop !== null) throw new Error(stop.message);
     while (machine.isHalfApplied) machine.resume();
 
-    const [, elapsedMs, wallStepMs] = entry;
+    const [format, elapsedMs, wallStepMs] = entry;
     this.nowMs += elapsedMs;
     this.wallMs += elapsedMs + wallStepMs;
     // The size is not in a snapshot, but it decides which commands a full state rejects.
     this.#states.update(`${machine.counters().stateBytes},`);
+    // Likewise, the work decides which commands of a large entry are rejected.
+    if (this.#includesWork && format > 0) this.#states.update(`${machine.workOfEntry},`);
     if (index % this.#hashInterval === 0) this.#states.update(machine.hash());
     return transcript.takeResults();
   }

@@ -1,5 +1,5 @@
 /** The file format of recordings. Released files never change, so this format must not change. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 import type { StateLimits } from "../../../src/state/index.js";
 
@@ -35,6 +35,11 @@ export interface Recording {
   readonly fields: readonly string[];
   readonly logs: readonly Log[];
 }
+
+export const RELEASES = new URL("../../compat/releases/", import.meta.url);
+
+export const recordingFiles = (): string[] =>
+  readdirSync(RELEASES).filter(file => file.endsWith(".logs.br"));
 
 export const readRecording = (file: URL | string): Recording =>
   JSON.parse(brotliDecompressSync(readFileSync(file)).toString("latin1"));

@@ -4,13 +4,14 @@ import { Player } from "./player.js";
 import type { Log } from "./recording.js";
 
 /**
- * With `reloads`, the machine pauses large commands at every step, and is loaded from its own
- * snapshot at every checkpoint. A reload also repairs a stale index, so replay each log both ways.
+ * The machine pauses large commands at every step, and is loaded from its own snapshot at every
+ * `reloadInterval`th checkpoint. A reload tests rebuilt indexes, but also repairs stale ones.
  */
-export function replayLog(log: Log, fields: ReadonlySet<string>, reloads: boolean): void {
+export function replayLog(log: Log, fields: ReadonlySet<string>, reloadInterval: number): void {
   const player = new Player(log, field => fields.has(field));
-  player.transcript.output.shouldEndSlice = () => reloads;
+  player.transcript.output.shouldEndSlice = () => true;
   let verified = 0;
+  let checkpoints = 0;
 
   for (const line of log.lines) {
     if ("skip" in line) player.machine.skip([line.skip]);
@@ -23,7 +24,7 @@ export function replayLog(log: Log, fields: ReadonlySet<string>, reloads: boolea
       if (output !== line.output) throw new Error(`a result or an event differs ${place}`);
 
       verified = appliedIndex;
-      if (reloads) player.machine = restored(player.machine, 4_096);
+      if (++checkpoints % reloadInterval === 0) player.machine = restored(player.machine, 4_096);
     }
   }
 }
