@@ -47,7 +47,7 @@ const token = (n: number) =>
   });
 
 const firstToken = (log: LogWriter) =>
-  listQueueItems(log.state, "q", 0, 1, false).items[0]?.token ?? 0;
+  listQueueItems(log.state, "q", 0, 1).items[0]?.token ?? 0;
 
 /** Repeats a command until all of its fields are tested. */
 function testAllBounds(log: LogWriter, make: (n: number) => Command): void {
