@@ -24,3 +24,11 @@
   why: >-
     It revokes the waiters' old leases without waiting for the waiters to reconnect, so it sometimes
     fails with 0.8.0 too. The current version of the test waits, and checks the same results.
+- release: 0.9.0
+  file: test/python/test_public_members.py
+  tests:
+    - "test.python.test_public_members: test_the_classes_list_only_their_public_members"
+  reason: internals
+  why: >-
+    It requires that no class has any further method. Queue has gained cancel and find, and the
+    current version of the test checks the same list with them.

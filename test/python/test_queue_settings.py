@@ -52,3 +52,12 @@ def test_each_argument_changes_its_setting(holdfast):
 def test_an_unclear_setting_is_rejected(holdfast, settings, message):
     with pytest.raises(HoldfastError, match=message):
         holdfast.queue("q").configure(**settings)
+
+
+def test_the_fixture_turns_priorities_and_expiry_off(holdfast, holdfast_cluster):
+    queue = holdfast.queue("q")
+    defaults = queue.inspect()["settings"]
+    settings = queue.configure(priority_label="level", keep_dead="1h", rate_limit=9)
+    assert (settings["priorityLabel"], settings["keepDeadMs"]) == ("level", 3_600_000)
+    holdfast_cluster.empty(holdfast)
+    assert queue.inspect()["settings"] == defaults

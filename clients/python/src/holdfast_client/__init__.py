@@ -14,6 +14,7 @@ from __future__ import annotations
 from . import aio
 from ._aio.election import Leader
 from ._aio.held import YieldAsked
+from ._aio.item_keys import Cancellation
 from ._aio.kv import Written
 from ._aio.partitions import partition_of
 from ._aio.queue import Pushed
@@ -48,6 +49,7 @@ __all__ = [
     "JSON",
     "RAW",
     "Barrier",
+    "Cancellation",
     "Change",
     "Client",
     "Codec",

@@ -8,6 +8,7 @@ from ._aio.election import Election, Leader
 from ._aio.held import Held, Leadership, Run, YieldAsked
 from ._aio.held_partition import Partition
 from ._aio.item import Item
+from ._aio.item_keys import Cancellation
 from ._aio.job_run import JobRun
 from ._aio.kv import Kv, Listing, Written
 from ._aio.live import LiveMap
@@ -38,6 +39,7 @@ __all__ = [
     "JSON",
     "RAW",
     "Barrier",
+    "Cancellation",
     "Change",
     "Client",
     "Codec",

@@ -36,6 +36,8 @@ _MISSING = (
 )
 #: Tests are not expected to configure this queue, so its settings are the defaults.
 _UNUSED_QUEUE = "holdfast/unused"
+#: The settings that the defaults omit, with the values that turn them off.
+_OFF: dict[str, Any] = {"rateLimit": 0, "keepDeadMs": 0, "priorityLabel": ""}
 
 
 def command_in(told: str, root: Path) -> list[str]:
@@ -189,8 +191,8 @@ class Cluster:
             queue.purge("all")
             if tenants and "tenantSettings" in listed:
                 queue.configure_tenants(off=True)
-            unlimited = {"rateLimit": 0} if "rate" in listed else {}
-            queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **unlimited)
+            off = {name: value for name, value in _OFF.items() if name in listed["settings"]}
+            queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **off)
         for one in _listed(client, "sequence.list", "sequences", "name"):
             client.sequence(one["name"]).drop(one["nextNumber"])
         try:

@@ -4,6 +4,7 @@ import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import { type Page, pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
+import type { Fields } from "../request/call.js";
 import type { CallOptions } from "../types.js";
 import { checkTenant } from "./queue-tenants.js";
 import type {
@@ -176,17 +177,20 @@ function itemsToPurge(which: unknown): object {
   throw invalid("which", 'an array of item ids, "dead" or "all"');
 }
 
-const textsOf = ({ group, error, owner }: Readonly<Record<string, unknown>>): object => ({
+const textsOf = ({ group, error, owner, dedupeKey }: Fields): object => ({
   ...(group === undefined ? {} : { group: textOf(group) }),
   ...(error === undefined ? {} : { error: textOf(error) }),
   ...(owner === undefined ? {} : { owner: textOf(owner) }),
+  ...(dedupeKey === undefined ? {} : { dedupeKey: textOf(dedupeKey) }),
 });
 
-const itemPage = pageOf<StoredItem>("items", ({ value, ...item }) => ({
+export const storedItemOf = ({ value, ...item }: Fields): StoredItem => ({
   ...(item as unknown as StoredItem),
   text: textOf(value),
   ...textsOf(item),
-}));
+});
+
+const itemPage = pageOf("items", storedItemOf);
 
 const groupPage = pageOf<QueueGroup>("groups", group => ({
   ...(group as unknown as QueueGroup),

@@ -13,9 +13,9 @@ import type {
 } from "./queue-types.js";
 
 const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "labels"];
-const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "heldBy");
+const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "dedupeMode", "heldBy");
 const PUSH_ALL_OPTIONS = callOptions(...SHARED_OPTIONS, "heldBy");
-const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "value"]);
+const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "dedupeMode", "value"]);
 
 export class QueuePushes<T> {
   readonly #context: ClientContext;
@@ -55,14 +55,17 @@ export class QueuePushes<T> {
   }
 
   #itemOf(value: T, own: PushOptions, shared: PushAllOptions): Fields {
-    const { group = shared.group, labels = shared.labels, dedupeKey } = own;
+    const { group = shared.group, labels = shared.labels, dedupeKey, dedupeMode } = own;
     const { dedupeMs = dedupeKey === undefined ? undefined : shared.dedupeMs } = own;
     // `delayMs` and `at` exclude each other, so an item that has either one overrides both.
     const { delayMs, at } = own.delayMs === undefined && own.at === undefined ? shared : own;
     if (group === "") this.#warnOfEmpty("group", "ordered");
+    if (dedupeMode !== undefined && !dedupeKey)
+      throw invalid("dedupeKey", "a non-empty string if dedupeMode is given");
     if (dedupeKey === "") this.#warnOfEmpty("dedupeKey", "deduplicated");
     const atMs = at === undefined ? undefined : msOfTime(at);
     const item = { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
+    if (dedupeMode !== undefined) return { ...item, labels, dedupeMode };
     return labels === undefined ? item : { ...item, labels };
   }
 

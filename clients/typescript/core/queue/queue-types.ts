@@ -83,9 +83,16 @@ export interface PushOptions {
   readonly dedupeKey?: string;
   /**
    * How long `dedupeKey` stays reserved. The key is always reserved at least until a worker claims
-   * the item. Default: 600,000.
+   * the item. Default: 600,000, or 0 with a `dedupeMode`.
    */
   readonly dedupeMs?: number;
+  /**
+   * Makes the item keep `dedupeKey` until the item is done or deleted. With `untilFinished`, the
+   * push is a duplicate while the key's item is waiting or running. With `replace`, the push always
+   * adds its item, and deletes the key's item if that item is waiting. Replacing needs the
+   * permission `write`. Use a `group` to keep the new item from running beside the earlier item.
+   */
+  readonly dedupeMode?: "untilFinished" | "replace";
   /** Up to 16 labels that are stored with the item. Each value may have 256 bytes. */
   readonly labels?: Readonly<Record<string, string>>;
 }
@@ -94,12 +101,31 @@ export interface PushOptions {
 export interface PushCallOptions extends CallOptions, Pick<Guard, "heldBy"> {}
 
 /** The item options are defaults for the items that lack their own. */
-export interface PushAllOptions extends PushCallOptions, Omit<PushOptions, "dedupeKey"> {}
+export interface PushAllOptions
+  extends PushCallOptions,
+    Omit<PushOptions, "dedupeKey" | "dedupeMode"> {}
 
 export interface Pushed {
   /** The id of the item. If the push was a duplicate, this is the id of the original item. */
   readonly id: number;
   readonly duplicate: boolean;
+}
+
+export interface CancelOptions extends CallOptions {
+  /** Also deletes an item that a worker has claimed, which fires the item's `signal`. */
+  readonly includeRunning?: boolean;
+}
+
+export interface Cancellation {
+  /**
+   * - `cancelled`: A waiting or dead item was deleted.
+   * - `running`: A worker has claimed the item, and nothing was changed.
+   * - `interrupted`: A claimed item was deleted, because of `includeRunning`.
+   * - `notFound`: No item holds the key.
+   */
+  readonly outcome: "cancelled" | "running" | "interrupted" | "notFound";
+  /** The id of the key's item. Absent if no item holds the key. */
+  readonly id?: number;
 }
 
 export interface ClaimOptions extends CallOptions {
@@ -230,6 +256,10 @@ export interface StoredItem {
   readonly text: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly group?: string;
+  /** Present while the item holds its dedupe key. */
+  readonly dedupeKey?: string;
+  /** Present in a queue with priorities. */
+  readonly priority?: "high" | "normal" | "low";
   readonly attempt: number;
   readonly error?: string;
   /** The latest attempts in a row whose workers crashed or lost their leases. `error` is older. */

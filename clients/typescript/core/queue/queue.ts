@@ -8,6 +8,7 @@ import { handlerOf } from "../session/handler.js";
 import { leaseTimes, SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
 import { dropKeys } from "./drop-keys.js";
+import { QUEUE_CONTEXT } from "./item-keys.js";
 import { jsonCodec } from "./json-codec.js";
 import { QueueClaims } from "./queue-claims.js";
 import { QueueContents } from "./queue-contents.js";
@@ -84,6 +85,10 @@ export class QueueImpl<T> implements Queue<T> {
     this.#pushes = new QueuePushes(context, name, codec);
     this.#claims = new QueueClaims(context, name, codec, session);
     this.#contents = new QueueContents(context, name);
+  }
+
+  get [QUEUE_CONTEXT](): ClientContext {
+    return this.#context;
   }
 
   push(value: T, options: PushOptions & PushCallOptions = {}): Promise<Pushed> {

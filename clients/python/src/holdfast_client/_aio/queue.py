@@ -23,6 +23,7 @@ from .audit import audit_fields
 from .context import Context, log
 from .expect import declare_normal
 from .item import Item
+from .item_keys import Cancellation, DedupeMode, cancellation_of, checked_key, mode_field
 from .kv import HeldBy, conditions
 from .queue_settings import merged_settings, setting_ms
 from .queue_tenants import ANY_TENANT, limit_fields, tenant_name, tenant_to_change, tenant_to_list
@@ -73,6 +74,7 @@ class Queue(HidesInternals, Generic[V]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        dedupe_mode: DedupeMode | None = None,
         labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -82,13 +84,18 @@ class Queue(HidesInternals, Generic[V]):
         A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
         time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
 
+        With a `dedupe_mode`, the item keeps its key until it is done or deleted, and `dedupe`
+        defaults to 0. With "until_finished", the push is a duplicate while the key's item is
+        waiting or running. With "replace", the push always adds its item, and deletes the key's
+        item if that item is waiting. Replacing needs the permission ``write``.
+
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
 
         With `held_by`, the push fails unless that lock or item is still held. Up to 16 `labels`
         are stored with the item.
         """
-        item = self._item(value, group, delay, at, dedupe_key, dedupe, labels)
+        item = self._item(value, group, delay, at, dedupe_key, dedupe, dedupe_mode, labels)
         return _pushed(await self._push(item, held_by, timeout))
 
     async def push_all(
@@ -100,6 +107,7 @@ class Queue(HidesInternals, Generic[V]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -107,7 +115,7 @@ class Queue(HidesInternals, Generic[V]):
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
-        options: list[Any] = [group, delay, at, dedupe_key, dedupe, labels]
+        options: list[Any] = [group, delay, at, dedupe_key, dedupe, dedupe_mode, labels]
         items = [
             self._item(value, *(one(value) if callable(one) else one for one in options))
             for value in values
@@ -133,8 +141,10 @@ class Queue(HidesInternals, Generic[V]):
         at: datetime | float | None,
         dedupe_key: str | None,
         dedupe: Duration | None,
+        dedupe_mode: DedupeMode | None,
         labels: Mapping[str, str] | None,
     ) -> dict[str, Any]:
+        mode = None if dedupe_mode is None else mode_field(dedupe_mode, dedupe_key)
         if group == "":
             self._warn_of_empty("group", "ordered")
         if dedupe_key == "":
@@ -147,6 +157,7 @@ class Queue(HidesInternals, Generic[V]):
             "atMs": None if at is None else _ms_of_time(at),
             "dedupeKey": dedupe_key,
             "dedupeMs": None if dedupe is None else int(ms_of("dedupe", dedupe)),
+            "dedupeMode": mode,
         }
 
     def _warn_of_empty(self, option: str, effect: str) -> None:
@@ -298,6 +309,27 @@ class Queue(HidesInternals, Generic[V]):
             call = Call("queue.nack", params, lambda _ok, _error: None, RELEASE)
             self._context.engine.keepalive.release(call, lease)
 
+    async def find(
+        self, dedupe_key: str, *, timeout: Duration | None = None
+    ) -> dict[str, Any] | None:
+        """Returns the item that holds `dedupe_key`, as `items` would list it, or None."""
+        params = {"name": self.name, "dedupeKey": checked_key(dedupe_key)}
+        return (await self._context.request("queue.find", params, timeout)).get("item")
+
+    async def cancel(
+        self, dedupe_key: str, *, include_running: bool = False, timeout: Duration | None = None
+    ) -> Cancellation:
+        """Deletes the item that holds `dedupe_key`, and frees the key.
+
+        A claimed item is spared. With `include_running`, it is deleted, and its worker loses it.
+        """
+        params = {
+            "name": self.name,
+            "dedupeKey": checked_key(dedupe_key),
+            "includeRunning": include_running or None,
+        }
+        return await self._context.request("queue.cancel", params, timeout, cancellation_of)
+
     async def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
         """Returns the queue's settings and the number of items in each state."""
         return await self._context.request("queue.inspect", {"name": self.name}, timeout)
@@ -351,6 +383,8 @@ class Queue(HidesInternals, Generic[V]):
         rate_limit: int | None = None,
         rate_window: Duration | None = None,
         block_on_dead: bool | None = None,
+        keep_dead: Duration | None = None,
+        priority_label: str | None = None,
         paused: bool | None = None,
         reason: str | None = None,
         **settings: Any,
@@ -373,6 +407,8 @@ class Queue(HidesInternals, Generic[V]):
         rate_limit: int | None = None,
         rate_window: Duration | None = None,
         block_on_dead: bool | None = None,
+        keep_dead: Duration | None = None,
+        priority_label: str | None = None,
         paused: bool | None = None,
         reason: str | None = None,
         **settings: Any,
@@ -383,6 +419,10 @@ class Queue(HidesInternals, Generic[V]):
         and doubles up to `retry_max`. A claim expires after `max_run`. For `max_claimed`, `max_run`
         and `rate_limit`, 0 means no limit. A pause records its `reason`.
 
+        Dead items are deleted after `keep_dead`, which is at least ten minutes, or 0 to keep them.
+        `priority_label` names the label that contains an item's priority: "high", "normal" or
+        "low". An empty name turns priorities off.
+
         The result uses the protocol's names, which also work as arguments (``retryMs=500``).
         """
         typed = {
@@ -391,6 +431,8 @@ class Queue(HidesInternals, Generic[V]):
             "retryMaxMs": setting_ms("retry_max", retry_max),
             "maxRunMs": setting_ms("max_run", max_run),
             "blockOnDead": block_on_dead,
+            "keepDeadMs": setting_ms("keep_dead", keep_dead),
+            "priorityLabel": priority_label,
             "paused": paused,
             **limit_fields(max_claimed, max_items, rate_limit, rate_window),
         }

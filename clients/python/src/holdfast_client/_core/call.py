@@ -34,6 +34,7 @@ _READS = frozenset(
         "queue.groups",
         "queue.tenants",
         "queue.items",
+        "queue.find",
         "sequence.get",
         "sequence.list",
         "recovery.get",

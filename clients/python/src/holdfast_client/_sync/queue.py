@@ -9,6 +9,7 @@ from typing import Any, Callable, Literal, Protocol, TypeVar, Union, overload
 
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
+from .._aio.item_keys import Cancellation, DedupeMode
 from .._aio.kv import Guard, HeldBy
 from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed, longest_pause
 from .._aio.queue import Queue as AioQueue
@@ -55,6 +56,7 @@ class Queue(Bridge[AioQueue[V]]):
         at: datetime | float | None = None,
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
+        dedupe_mode: DedupeMode | None = None,
         labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -63,6 +65,11 @@ class Queue(Bridge[AioQueue[V]]):
 
         A push adds no item while its `dedupe_key` is reserved. The key stays reserved until the
         time `dedupe` has passed (10 minutes by default) and the original item has been claimed.
+
+        With a `dedupe_mode`, the item keeps its key until it is done or deleted, and `dedupe`
+        defaults to 0. With "until_finished", the push is a duplicate while the key's item is
+        waiting or running. With "replace", the push always adds its item, and deletes the key's
+        item if that item is waiting. Replacing needs the permission ``write``.
 
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
@@ -78,6 +85,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                dedupe_mode=dedupe_mode,
                 labels=labels,
                 held_by=held_by,
                 timeout=timeout,
@@ -93,6 +101,7 @@ class Queue(Bridge[AioQueue[V]]):
         at: Union[datetime, float, Callable[[V], datetime | float | None], None] = None,
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
+        dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -107,6 +116,7 @@ class Queue(Bridge[AioQueue[V]]):
                 at=at,
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
+                dedupe_mode=dedupe_mode,
                 labels=labels,
                 held_by=held_by,
                 timeout=timeout,
@@ -217,6 +227,21 @@ class Queue(Bridge[AioQueue[V]]):
         if fatal:
             raise fatal[0]
 
+    def find(self, dedupe_key: str, *, timeout: Duration | None = None) -> dict[str, Any] | None:
+        """Returns the item that holds `dedupe_key`, as `items` would list it, or None."""
+        return self._run(lambda queue: queue.find(dedupe_key, timeout=timeout))
+
+    def cancel(
+        self, dedupe_key: str, *, include_running: bool = False, timeout: Duration | None = None
+    ) -> Cancellation:
+        """Deletes the item that holds `dedupe_key`, and frees the key.
+
+        A claimed item is spared. With `include_running`, it is deleted, and its worker loses it.
+        """
+        return self._run(
+            lambda queue: queue.cancel(dedupe_key, include_running=include_running, timeout=timeout)
+        )
+
     def inspect(self, timeout: Duration | None = None) -> dict[str, Any]:
         """Returns the queue's settings and the number of items in each state."""
         return self._run(lambda queue: queue.inspect(timeout))
@@ -254,6 +279,8 @@ class Queue(Bridge[AioQueue[V]]):
         rate_limit: int | None = None,
         rate_window: Duration | None = None,
         block_on_dead: bool | None = None,
+        keep_dead: Duration | None = None,
+        priority_label: str | None = None,
         paused: bool | None = None,
         reason: str | None = None,
         **settings: Any,
@@ -276,6 +303,8 @@ class Queue(Bridge[AioQueue[V]]):
         rate_limit: int | None = None,
         rate_window: Duration | None = None,
         block_on_dead: bool | None = None,
+        keep_dead: Duration | None = None,
+        priority_label: str | None = None,
         paused: bool | None = None,
         reason: str | None = None,
         **settings: Any,
@@ -285,6 +314,10 @@ class Queue(Bridge[AioQueue[V]]):
         An item is dead after `max_attempts` failures. The delay between attempts starts at `retry`
         and doubles up to `retry_max`. A claim expires after `max_run`. For `max_claimed`, `max_run`
         and `rate_limit`, 0 means no limit. A pause records its `reason`.
+
+        Dead items are deleted after `keep_dead`, which is at least ten minutes, or 0 to keep them.
+        `priority_label` names the label that contains an item's priority: "high", "normal" or
+        "low". An empty name turns priorities off.
 
         The result uses the protocol's names, which also work as arguments (``retryMs=500``).
         """
@@ -300,6 +333,8 @@ class Queue(Bridge[AioQueue[V]]):
                 rate_limit=rate_limit,
                 rate_window=rate_window,
                 block_on_dead=block_on_dead,
+                keep_dead=keep_dead,
+                priority_label=priority_label,
                 paused=paused,
                 reason=reason,
                 **settings,

@@ -1,0 +1,52 @@
+/**
+ * Finds and cancels an item by its dedupe key. These are functions, because a new method of `Queue`
+ * would break the programs that implement that interface.
+ */
+import { callOptions, checkOptions, invalid } from "../arguments.js";
+import type { ClientContext } from "../context.js";
+import type { Fields } from "../request/call.js";
+import type { CallOptions } from "../types.js";
+import { storedItemOf } from "./queue-contents.js";
+import type { Cancellation, CancelOptions, Queue, StoredItem } from "./queue-types.js";
+
+/** The symbol is global, because a queue may come from the test kit's copy of the client. */
+export const QUEUE_CONTEXT = Symbol.for("holdfast-client.queue-context");
+
+function contextFor<T>(queue: Queue<T>, dedupeKey: unknown): ClientContext {
+  const context = (queue as { [QUEUE_CONTEXT]?: ClientContext } | undefined)?.[QUEUE_CONTEXT];
+  if (context === undefined) throw invalid("queue", "the result of client.queue(name)");
+  if (typeof dedupeKey !== "string" || dedupeKey === "")
+    throw invalid("dedupeKey", "a non-empty string");
+  return context;
+}
+
+/**
+ * Resolves with the item that holds `dedupeKey`, or with undefined. Push with a `dedupeMode` to keep
+ * the key until the item has finished. The caller needs the permission `read`.
+ */
+export async function findItem<T>(
+  queue: Queue<T>,
+  dedupeKey: string,
+  options?: CallOptions,
+): Promise<StoredItem | undefined> {
+  checkOptions(options, callOptions());
+  const context = contextFor(queue, dedupeKey);
+  return context.request("queue.find", { name: queue.name, dedupeKey }, options, ({ item }) =>
+    item === undefined ? undefined : storedItemOf(item as Fields),
+  );
+}
+
+/**
+ * Deletes the item that holds `dedupeKey`, and frees the key. By default, an item that a worker has
+ * claimed is spared. The caller needs the permission `write`.
+ */
+export async function cancelItem<T>(
+  queue: Queue<T>,
+  dedupeKey: string,
+  options?: CancelOptions,
+): Promise<Cancellation> {
+  checkOptions(options, callOptions("includeRunning"));
+  const context = contextFor(queue, dedupeKey);
+  const params = { name: queue.name, dedupeKey, includeRunning: options?.includeRunning };
+  return context.request("queue.cancel", params, options, ok => ok as unknown as Cancellation);
+}
