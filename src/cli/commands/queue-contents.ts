@@ -89,7 +89,9 @@ const labelsText = ({ labels = {} }: StoredItem): string =>
 const errorText = ({ error = "", crashes }: StoredItem): string =>
   crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
 
-const itemRow = (item: StoredItem, withLabels: boolean): string[] => [
+type Column = readonly [title: string, cellOf: (item: StoredItem) => string];
+
+const itemRow = (item: StoredItem, more: readonly Column[]): string[] => [
   String(item.id),
   stateText(item),
   String(item.attempt),
@@ -97,19 +99,25 @@ const itemRow = (item: StoredItem, withLabels: boolean): string[] => [
   item.group ?? "",
   item.owner ?? "",
   errorText(item),
-  ...(withLabels ? [labelsText(item)] : []),
+  ...more.map(([, cellOf]) => cellOf(item)),
   item.text,
 ];
 
-function itemsTable(found: readonly StoredItem[]): string {
-  const withLabels = found.some(item => item.labels !== undefined);
+/** Keys are shown only on request, because a new column would break scripts that read the table. */
+export function itemsTable(found: readonly StoredItem[], withKeys: boolean): string {
+  const more: Column[] = [];
+  if (found.some(item => item.priority !== undefined))
+    more.push(["PRIORITY", item => item.priority ?? "normal"]);
+  if (withKeys) more.push(["KEY", item => item.dedupeKey ?? ""]);
+  if (found.some(item => item.labels !== undefined)) more.push(["LABELS", labelsText]);
   const head = ["ID", "STATE", "ATTEMPTS", "AGE", "GROUP", "OWNER", "ERROR"];
-  const rows = found.map(item => itemRow(item, withLabels));
-  return table([...head, ...(withLabels ? ["LABELS"] : []), "VALUE"], rows);
+  const rows = found.map(item => itemRow(item, more));
+  return table([...head, ...more.map(([title]) => title), "VALUE"], rows);
 }
 
 interface ItemsOptions extends FilterOptions {
   readonly dead?: boolean;
+  readonly showKeys?: boolean;
   readonly limit?: number;
 }
 
@@ -119,6 +127,7 @@ export function items(): Command {
     .option("--group <name>", "only the items of this group", groupName)
     .option("--tenant <name>", "only the items of this tenant", oneTenant)
     .option("--dead", "only dead items, which have used up their attempts")
+    .option("--show-keys", "add a column with the dedupe keys")
     .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
   return action<ItemsOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
@@ -133,7 +142,7 @@ export function items(): Command {
       }
       const kind = `${dead === true ? "dead " : ""}items${ofTenant(options)}${inGroup(options)}`;
       if (json) printJson(found);
-      else if (found.length > 0) print(itemsTable(found));
+      else if (found.length > 0) print(itemsTable(found, options.showKeys === true));
       else say(`${printable(name)} has no ${kind}`);
       if (more && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
       return found.length > 0 ? EXIT.done : EXIT.negative;

@@ -1,11 +1,13 @@
 /** `queue push` adds one item to a queue, or one item for each line of the input. */
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { noteOnValue, readInput } from "../kv/input.js";
 import { EXIT } from "../output/exit-codes.js";
 import { action, clusterCommand, durationMs } from "../program.js";
 import { itemsIn, type Lines } from "./queue-lines.js";
 import { type Labels, label, wallTimeMs } from "./queue-values.js";
+
+const DEDUPE_MODES = { "until-finished": "untilFinished", replace: "replace" } as const;
 
 interface PushOptions extends CommonOptions {
   readonly file?: string;
@@ -16,6 +18,7 @@ interface PushOptions extends CommonOptions {
   readonly at?: number;
   readonly dedupe?: string;
   readonly dedupeFor?: number;
+  readonly dedupeMode?: keyof typeof DEDUPE_MODES;
 }
 
 /** The limits of one push request. A request pushes either all of its items or none of them. */
@@ -40,13 +43,22 @@ function* portionsOf(items: readonly Uint8Array[], extraBytes: number): Generato
 }
 
 /** The request fields that apply to every pushed value. */
-const fieldsOf = ({ group, label: labels, delay, at, dedupe, dedupeFor }: PushOptions) => ({
+const fieldsOf = ({
+  group,
+  label: labels,
+  delay,
+  at,
+  dedupe,
+  dedupeFor,
+  dedupeMode,
+}: PushOptions) => ({
   ...(group === undefined ? {} : { group }),
   ...(labels === undefined ? {} : { labels }),
   ...(delay === undefined ? {} : { delayMs: delay }),
   ...(at === undefined ? {} : { atMs: at }),
   ...(dedupe === undefined ? {} : { dedupeKey: dedupe }),
   ...(dedupeFor === undefined ? {} : { dedupeMs: dedupeFor }),
+  ...(dedupeMode === undefined ? {} : { dedupeMode: DEDUPE_MODES[dedupeMode] }),
 });
 
 async function pushLines(
@@ -113,8 +125,15 @@ export function push(): Command {
     .option(
       "--dedupe-for <duration>",
       "how long the key is remembered; it is always kept until a worker claims the item " +
-        "(default 10m)",
+        "(default 10m, or 0 with --dedupe-mode)",
       durationMs,
+    )
+    .addOption(
+      new Option(
+        "--dedupe-mode <mode>",
+        "keep the key until the item has finished; replace deletes the key's waiting item " +
+          "instead of dropping the push",
+      ).choices(Object.keys(DEDUPE_MODES)),
     );
   return action<PushOptions>(command, async ([name = "", text], options) => {
     const { file, lines = false, dedupe, dedupeFor } = options;
@@ -127,6 +146,8 @@ export function push(): Command {
       return complain("--at and --delay cannot be used together", options);
     if (dedupeFor !== undefined && dedupe === undefined)
       return complain("--dedupe-for needs --dedupe KEY", options);
+    if (options.dedupeMode !== undefined && !dedupe)
+      return complain("--dedupe-mode needs --dedupe KEY, with a key that is not empty", options);
     let value: string | Uint8Array;
     let split: Lines | null;
     try {

@@ -1,6 +1,7 @@
 /** Parses the values of the options of the `queue` commands. */
 import { InvalidArgumentError } from "commander";
 import { LIMITS, parseDuration } from "holdfast-protocol";
+import { durationMs } from "../program.js";
 
 const ISO_TIME =
   /^(\d{4}-\d\d-\d\d)(?:[t ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?))? ?(z|utc|[+-]\d\d(?::?\d\d)?)?$/i;
@@ -46,6 +47,16 @@ export function rate(input: string): Rate {
   if (rateWindowMs < 1 || rateWindowMs > LIMITS.queueDelayMaxMs)
     throw new InvalidArgumentError("the window must be between 1ms and 366d.");
   return { rateLimit, rateWindowMs };
+}
+
+const MIN_KEEP_DEAD_MS = 600_000;
+
+/** Parses a duration, or "forever". As for the other limits of a queue, 0 means no limit. */
+export function keepDeadMs(input: string): number {
+  const text = input.trim();
+  const ms = /^(forever|off)$/i.test(text) ? 0 : durationMs(text);
+  if (ms === 0 || (ms >= MIN_KEEP_DEAD_MS && ms <= LIMITS.queueDelayMaxMs)) return ms;
+  throw new InvalidArgumentError('use a duration between 10m and 366d, or "forever".');
 }
 
 /** Rejects a second name, and an empty name, which usually comes from an unset shell variable. */

@@ -12,10 +12,12 @@ import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
 import { dropQueueKeys } from "./drop-keys.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
+import { cancel, find } from "./queue-keys.js";
+import { prioritiesTable, prioritiesText } from "./queue-priority-text.js";
 import { push } from "./queue-push.js";
 import { limitsText, pauseText } from "./queue-tenant-text.js";
 import { tenants } from "./queue-tenants.js";
-import { type Rate, rate } from "./queue-values.js";
+import { keepDeadMs, oneName, type Rate, rate } from "./queue-values.js";
 import { work } from "./queue-work.js";
 import { seq } from "./seq.js";
 import { sequence } from "./sequence.js";
@@ -69,7 +71,7 @@ const HEAD = [
 /** In a terminal, these columns are omitted if they are zero for every queue. */
 const RARE: ReadonlySet<string> = new Set(["BLOCKED", "DELAYED", "DEAD"]);
 
-/** Formats one row per queue, with extra lines for its tenants, its rate limit and its pause. */
+/** Formats one row per queue, with extra lines for its tenants, priorities, rate limit and pause. */
 export function queuesTable(queues: readonly Shown[], columns = terminalColumns()): string {
   const all = queues.map(rowOf);
   const isShown = (name: string, at: number): boolean =>
@@ -87,7 +89,9 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
     const pause = queuePauseText(queue);
     return [
       line,
-      ...[tenantsText(queue), rateText(queue)].filter(text => text !== "").map(indented),
+      ...[tenantsText(queue), prioritiesText(queue), rateText(queue)]
+        .filter(text => text !== "")
+        .map(indented),
       ...(pause === "" ? [] : [painted(indented(pause), "yellow")]),
     ].join("\n");
   });
@@ -144,8 +148,10 @@ function inspect(): Command {
           const workers = (found.workers ?? []).map(owner => `\n  ${printable(owner)}`).join("");
           const parts = [
             queuesTable([found]),
+            ...(found.priorities === undefined ? [] : [prioritiesTable(found.priorities)]),
             ...(found.claimable === undefined ? [] : [`Claimable now: ${found.claimable}`]),
             ...(found.dedupeKeys === undefined ? [] : [`Dedupe keys: ${found.dedupeKeys}`]),
+            ...(found.expired === undefined ? [] : [`Expired dead items: ${found.expired}`]),
             ...(workers === "" ? [] : [`Workers:${workers}`]),
           ];
           print(parts.join("\n\n"));
@@ -198,6 +204,9 @@ interface ConfigureOptions extends CommonOptions {
   readonly maxRun?: number;
   readonly maxItems?: number;
   readonly blockOnDead?: string;
+  readonly keepDead?: number;
+  readonly priorityLabel?: string;
+  readonly priorities: boolean;
   readonly pause?: boolean;
   readonly resume?: boolean;
   readonly reason?: string;
@@ -215,6 +224,8 @@ function settingsFrom(options: ConfigureOptions): Partial<QueueSettings> {
     maxRunMs: maxRun,
     maxItems,
     blockOnDead: blockOnDead === undefined ? undefined : blockOnDead === "yes",
+    keepDeadMs: options.keepDead,
+    priorityLabel: options.priorities ? options.priorityLabel : "",
     paused: options.pause === true ? true : options.resume === true ? false : undefined,
   };
   return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
@@ -263,6 +274,19 @@ function configure(): Command {
         "no",
       ]),
     )
+    .option(
+      "--keep-dead <duration>",
+      'delete dead items after this time, at least 10m, or "forever"',
+      keepDeadMs,
+    )
+    .option(
+      "--priority-label <name>",
+      "the label that contains an item's priority: high, normal or low",
+      oneName("label"),
+    )
+    .addOption(
+      new Option("--no-priorities", "turn priorities off for new items").conflicts("priorityLabel"),
+    )
     .option("--pause", "stop delivering items to workers")
     .option("--reason <text>", "reason for --pause, shown by queue list and why")
     .option("--owner <text>", "your name, recorded with --pause (default user@host)")
@@ -299,6 +323,8 @@ const queue: MakeCommand = command =>
     groups(),
     tenants(),
     items(),
+    find(),
+    cancel(),
     requeue(),
     purge(),
     dropQueueKeys(),

@@ -13,8 +13,8 @@ import { IS_WINDOWS, WINDOWS_NOTICE } from "./windows/system.js";
 
 /**
  * Prints a message. `event` is one of waiting, unreachable, clocks, script-format, granted,
- * not-acquired, asked, not-passed-on, not-stoppable, lost, not-stopped, release-failed, item-failed,
- * item-returned and failed.
+ * not-acquired, asked, not-passed-on, not-stoppable, lost, not-stopped, release-failed,
+ * item-failed, item-returned and failed.
  *
  * Workers of jobs also use ready, run-started, run-done, run-failed, run-abandoned,
  * run-stopped, run-skipped, run-missed, run-made-up, run-cancelled, draining, warning, changed,

@@ -33,3 +33,46 @@ test("only exit code 75 returns an item, and only with --retry-after", async () 
     { state: "dead" },
   ]);
 });
+
+const printed = (pattern: RegExp) => ({ code: 0, out: expect.stringMatching(pattern) });
+
+test("an item is replaced, found and cancelled by its key", async () => {
+  const name = "reminders";
+  await queue("push", name, "old", "--dedupe=007", "--dedupe-mode=until-finished");
+  await queue("push", name, "new", "--dedupe=007", "--dedupe-mode=replace");
+  expect(await queue("find", name, "007")).toMatchObject(printed(/KEY +VALUE\n.* 007 +new\n$/));
+  expect(await queue("items", name)).toMatchObject(printed(/ERROR +VALUE\n.* new\n$/));
+  const { body } = await cluster.nodes[0]!.post("/v1/lease/grant", { ttlMs: 600_000 });
+  await post("claim", { name, lease: body.lease });
+  expect(await queue("cancel", name, "007")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("is running"),
+  });
+  expect(await queue("cancel", name, "007", "--include-running")).toMatchObject(
+    printed(/^interrupted/),
+  );
+  expect(await queue("find", name, "007", "--json")).toMatchObject({ code: 1, out: "null\n" });
+});
+
+test("priorities and expiry are turned on, shown and turned off", async () => {
+  const name = "exports";
+  const { settings: defaults } = await post("inspect", { name });
+  await queue("configure", name, "--priority-label=level", "--keep-dead=1h");
+  expect(await queue("configure", name)).toMatchObject(printed(/keepDeadMs +3600000/));
+  await post("push", { name, value: "v", dedupeKey: "k", labels: { level: "High" } });
+  expect(await queue("items", name, "--show-keys")).toMatchObject(printed(/ high +k +level=High/));
+  expect(await queue("inspect", name)).toMatchObject(
+    printed(/ready: 1 high, 0 normal.*\nhigh +1 /s),
+  );
+  await queue("configure", name, "--no-priorities", "--keep-dead=forever");
+  expect((await post("inspect", { name })).settings).toEqual(defaults);
+});
+
+test.each([
+  [["cancel", "q", ""]],
+  [["push", "q", "v", "--dedupe=", "--dedupe-mode=replace"]],
+  [["configure", "q", "--priority-label="]],
+  [["configure", "q", "--keep-dead=9m"]],
+])("queue %j is a usage error", async args => {
+  expect((await queue(...args)).code).toBe(2);
+});
