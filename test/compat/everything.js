@@ -183,6 +183,31 @@ async function shareQueue({ write, done }, [{ lease }], name) {
 }
 
 /**
+ * Writes what needs log format 10: kept, replaced and cancelled keys, a dead item that will expire,
+ * and priorities, with a level that has been passed over.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
+async function prioritizeQueue({ write, done }, [{ lease }], name) {
+  await write("queue/configure", { name, priorityLabel: "level", keepDeadMs: 86_400_000 });
+  await write("queue/configuretenants", { name, label: "tenant" });
+  const levels = { dead: "high", running: "High", replaced: "low", cancelled: "low", kept: "" };
+  const items = Object.entries(levels).map(([dedupeKey, level]) => ({
+    value: dedupeKey,
+    dedupeKey,
+    dedupeMode: "untilFinished",
+    labels: { level, tenant: "Müller" },
+  }));
+  await write("queue/push", { name, items });
+  const claimed = await done("queue/claim", { name, lease, limit: 2 });
+  await done("queue/nack", { name, token: claimed.items[0].token, outcome: "dead" });
+  await write("queue/push", { name, ...items[2], value: "replacement", dedupeMode: "replace" });
+  await write("queue/cancel", { name, dedupeKey: "cancelled" });
+  /** @type {Read[]} */
+  const finds = items.map(({ dedupeKey }) => ["queue/find", { name, dedupeKey }]);
+  return [["queue/inspect", { name }], ["queue/items", { name }], ...finds];
+}
+
+/**
  * Only a second request with the same key shows that the sequence remembers the key.
  * @type {(node: Recorder, name: string) => Promise<Read[]>}
  */
@@ -220,6 +245,7 @@ async function dropKeys({ write, done }, name) {
  */
 const writeFeatures = async (node, leases, place, format) => [
   ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
+  ...(format >= 10 ? await prioritizeQueue(node, leases, `priorities-${place}`) : []),
   ...(await defineJob(node, leases, place)),
   ...(await dividePartitions(node, leases, `feeds-${place}`)),
   ...(await labelItems(node, `labelled-${place}`)),
