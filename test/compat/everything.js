@@ -239,11 +239,37 @@ async function dropKeys({ write, done }, name) {
   ];
 }
 
+/** @type {(node: Recorder, name: string) => Promise<Read[]>} */
+async function keyItems({ write }, name) {
+  await write("queue/configure", { name, keepDeadMs: 86_400_000, priorityLabel: "level" });
+  await write("queue/configuretenants", { name, label: "tenant" });
+  for (const [dedupeKey, dedupeMode, level] of [
+    ["a", "untilFinished", "low"],
+    ["b", "untilFinished", "low"],
+    ["b", "replace", "high"],
+    ["c", "replace", "normal"],
+  ])
+    await write("queue/push", {
+      name,
+      value: level,
+      dedupeKey,
+      dedupeMode,
+      labels: { level, tenant: "t" },
+    });
+  await write("queue/cancel", { name, dedupeKey: "c" });
+  return [
+    ["queue/find", { name, dedupeKey: "b" }],
+    ["queue/inspect", { name }],
+    ["queue/items", { name }],
+  ];
+}
+
 /**
  * Snapshots and log entries have separate encodings, so both must contain these features.
  * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
  */
 const writeFeatures = async (node, leases, place, format) => [
+  ...(format >= 10 ? await keyItems(node, `keyed-${place}`) : []),
   ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
   ...(format >= 10 ? await prioritizeQueue(node, leases, `priorities-${place}`) : []),
   ...(await defineJob(node, leases, place)),

@@ -138,6 +138,19 @@ describe("permissions", () => {
     expect(checkPermission(driver.machine.state, ANA, draw)).toBeNull();
   });
 
+  test("to let dead items expire is to delete them", () => {
+    const check = (keepDeadMs: number) =>
+      checkPermission(driver.machine.state, ANA, {
+        kind: "queue.configure",
+        name: "q",
+        settings: { keepDeadMs },
+      });
+    permit(VERB_BIT.configure);
+    expect([check(0), check(600_000)]).toMatchObject([null, { details: { verb: "write" } }]);
+    permit(VERB_BIT.configure | VERB_BIT.write);
+    expect(check(600_000)).toBeNull();
+  });
+
   test("are asked for every name and both branches, and name the first that is missing", () => {
     permit(0);
     const span = { from: "a/", to: "a0" };

@@ -1,6 +1,6 @@
 /**
- * Random commands on two queues with tenants. The general random test rarely reaches these states,
- * because it spreads its commands over all features.
+ * Random commands on two queues with tenants, keys and priorities. The general random test rarely
+ * reaches these states, because it spreads its commands over all features.
  */
 import { expect, it } from "vitest";
 import { randomStream } from "../../src/base/random.js";
@@ -16,6 +16,7 @@ function commandsOf(seed: number, driver: Driver): () => Command {
   const one = <const T>(...all: T[]): T => all[below(all.length)]!;
   const maybe = (odds: number, fields: object) => (below(odds) === 0 ? fields : {});
   const tenant = () => one("a", "b", "c");
+  const key = () => one("k", "l", "m");
   const limits = () => ({
     ...maybe(2, { maxClaimed: one(0, 1, 2) }),
     ...maybe(4, { maxItems: one(0, 3, 6) }),
@@ -25,12 +26,19 @@ function commandsOf(seed: number, driver: Driver): () => Command {
   const item = () => ({
     value: "",
     group: one("", "", "g", "h", "i"),
-    ...(below(5) > 0 ? { labels: { tenant: tenant(), other: tenant() } } : {}),
+    ...(below(5) > 0
+      ? { labels: { tenant: tenant(), other: tenant(), level: one("high", "", "low") } }
+      : {}),
     ...maybe(8, { delayMs: 700 }),
+    ...maybe(5, {
+      dedupeKey: key(),
+      dedupeMs: one(0, 2_000),
+      ...maybe(2, { dedupeMode: one("untilFinished", "replace") }),
+    }),
   });
   let leases = 10;
   return () => {
-    driver.nowMs += one(0, 0, 50, 300, 1_000);
+    driver.nowMs += below(100) === 0 ? 600_000 : one(0, 0, 50, 300, 1_000);
     const { workQueues, leases: live } = driver.machine.state;
     const lease = leases.toString(16);
     if (!live.has(lease)) return { kind: "lease.grant", lease, ttlMs: 600_000 };
@@ -47,6 +55,8 @@ function commandsOf(seed: number, driver: Driver): () => Command {
     const label = one("tenant", "tenant", "tenant", "other");
     const settings = {
       maxAttempts: 6,
+      keepDeadMs: one(0, 600_000),
+      priorityLabel: seed % 3 === 0 ? "" : one("level", "level", ""),
       retryMs: one(0, 100),
       blockOnDead: one(false, true),
       maxRunMs: one(0, 0, 3_000),
@@ -60,6 +70,7 @@ function commandsOf(seed: number, driver: Driver): () => Command {
       [4, { kind: "kv.txn", compare: [], failure: [], success }],
       // Frequent crashes isolate items.
       [seed % 2 === 0 ? 4 : 16, { kind: "lease.revoke", lease }],
+      [2, { kind: "queue.cancel", name, dedupeKey: key(), includeRunning: one(false, true) }],
       [4, { kind: "queue.requeue", name, ids }],
       [4, { kind: "queue.purge", name, ids, onlyDead: one(false, true) }],
       [

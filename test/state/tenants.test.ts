@@ -1,93 +1,15 @@
 /** The turns, limits and memory of a queue's tenants. */
+
 import { describe, expect, it } from "vitest";
 import {
   type Command,
   claimableItems,
-  claimedItems,
-  listTenants,
   nextDeadlineMs,
-  type StateLimits,
-  type TenantLimits,
   throttledForMs,
   viewTenant,
 } from "../../src/state/index.js";
-import { runToEnd } from "../../src/state/steps.js";
-import type { QueueItem } from "../../src/state/work-queue/item.js";
 import { MAX_TENANTS } from "../../src/state/work-queue/tenants/tenant-table.js";
-import { Driver, restored } from "./driver.js";
-import { wrongQueue } from "./random/invariants.js";
-
-const name = "q";
-
-/** An item's value is its tenant, or "-", followed by anything. "a1/g" is in the group g. */
-const itemOf = (text: string) => {
-  const [value = "", group = ""] = text.split("/");
-  return { value, group, ...(value[0] === "-" ? {} : { labels: { tenant: value[0]! } }) };
-};
-
-class Queue extends Driver {
-  readonly held = new Map<string, QueueItem>();
-  readonly #reloads: boolean;
-
-  constructor(reloads = false, limits: Partial<StateLimits> = {}) {
-    super(limits);
-    this.#reloads = reloads;
-    this.recorder.endsSlices = true;
-    this.do({ kind: "lease.grant", lease: "a", ttlMs: 600_000, owner: "", labels: {} });
-  }
-
-  get state() {
-    return this.machine.state;
-  }
-
-  run(command: Command) {
-    const result = this.do(command);
-    if (this.#reloads) this.machine = restored(this.machine, 64);
-    expect(wrongQueue(this.machine, name)).toBeNull();
-    return result;
-  }
-
-  on(limits: TenantLimits = {}, more = {}) {
-    return this.run({ kind: "queue.configureTenants", name, label: "tenant", limits, ...more });
-  }
-
-  off() {
-    return this.run({ kind: "queue.configureTenants", name, off: true, limits: {} });
-  }
-
-  limit(tenant: string, limits: TenantLimits, more = {}) {
-    return this.run({ kind: "queue.limitTenant", name, tenant, limits, ...more });
-  }
-
-  push(items: string) {
-    return this.run({ kind: "queue.push", name, items: items.split(" ").map(itemOf) });
-  }
-
-  claim(limit = 100) {
-    const result = this.run({ kind: "queue.claim", name, lease: "a", limit, asksAgain: false });
-    const items = result.kind === "claimed" ? claimedItems(this.state, result) : [];
-    for (const item of items) this.held.set(item.value, item);
-    return items.map(({ value }) => value).join(" ");
-  }
-
-  ack(values: string) {
-    for (const value of values.split(" "))
-      this.run({ kind: "queue.ack", name, token: this.held.get(value)!.token, puts: [] });
-  }
-
-  nack(value: string, outcome: "retry" | "return" | "dead", delayMs = 0) {
-    this.run({ kind: "queue.nack", name, token: this.held.get(value)!.token, outcome, delayMs });
-  }
-
-  pass(ms: number) {
-    this.nowMs += ms;
-    this.apply();
-  }
-
-  names() {
-    return runToEnd(listTenants(this.state, name, 100, "")).tenants.map(one => one.name);
-  }
-}
+import { itemOf, name, Queue } from "./queue-driver.js";
 
 describe.each([
   ["in memory", false],

@@ -235,6 +235,24 @@ function tenantCase(): Case {
   };
 }
 
+/** Every tenant has one item of each priority. */
+function prioritiesCase(): Case {
+  const items = itemCase(
+    n => ({
+      labels: { tenant: uuid(Math.floor(n / 3)), level: ["high", "normal", "low"][n % 3]! },
+    }),
+    { priorityLabel: "level" },
+  );
+  return {
+    ...items,
+    count: 3_000,
+    prepare: world => {
+      items.prepare?.(world);
+      world.do({ kind: "queue.configureTenants", name: "mails", label: "tenant", limits: {} });
+    },
+  };
+}
+
 const QUEUES: Record<string, Case> = {
   items: itemCase(() => ({})),
   "items with labels": itemCase(() => ({ labels: LABELS })),
@@ -247,6 +265,11 @@ const QUEUES: Record<string, Case> = {
   "items with a queue each": itemCase(() => ({}), {}, uuid),
   "items with a queue and a group each": itemCase(() => ({ group: "g" }), {}, uuid),
   tenants: tenantCase(),
+  "tenants with priorities": prioritiesCase(),
+  "items with lasting keys and priorities": itemCase(
+    n => ({ dedupeKey: uuid(n), dedupeMode: "replace", labels: { level: "low" } }),
+    { priorityLabel: "level" },
+  ),
   "dedupe keys": {
     tables: ["workQueues", "observed"],
     prepare: grantFew,

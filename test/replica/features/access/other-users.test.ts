@@ -56,7 +56,7 @@ class World extends Cluster {
     own("job.run", { job: JOB });
     const run = own("job.claim", { job: JOB, lease, waitMs: 5_000 });
     own("partition.join", { name: SET, count: 2, lease });
-    own("queue.push", { name: QUEUE, value: "mail" });
+    own("queue.push", { name: QUEUE, value: "mail", dedupeKey: "k" });
     const [item] = own("queue.claim", { name: QUEUE, lease }).items;
     const [waiter] = own("lock.inspect", { name: LOCK }).waiters;
     const keys: { key: string }[] = [held, waiter, run].map(({ key }) => ({ key }));

@@ -138,6 +138,7 @@ const CALLS: Partial<Record<OperationName, (known: Known) => object[]>> = {
   "queue.groups": named,
   "queue.tenants": named,
   "queue.items": named,
+  "queue.find": () => named().map(params => ({ ...params, dedupeKey: "k" })),
   "sequence.get": named,
   "sequence.list": paged,
   "diagnosis.list": none,

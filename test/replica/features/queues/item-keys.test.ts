@@ -1,0 +1,46 @@
+/** Keys, expiry and priorities as a node's callers see them. */
+import { expect, test } from "vitest";
+import { Cluster } from "../../cluster.js";
+import { writeFormat } from "../../older-format.js";
+
+const name = "q";
+const keyed = { name, dedupeKey: "k" };
+const push = { ...keyed, value: "", dedupeMode: "replace" } as const;
+
+test("the features are rejected until the log has format 10", () => {
+  const upgrade = writeFormat(9);
+  const s = new Cluster(3);
+  const codes = () =>
+    [
+      s.client().call("queue.push", push),
+      s.client().call("kv.txn", { success: [{ txn: { success: [{ push }] } }] }),
+      s.client().call("queue.cancel", keyed),
+      s.client().call("queue.configure", { name, keepDeadMs: 600_000 }),
+      s.client().call("queue.configure", { name, priorityLabel: "level" }),
+    ].map(call => (s.code(call) === "ok" ? "ok" : JSON.stringify(call.outcome)));
+  expect(codes()).toEqual(Array(5).fill(expect.stringContaining("upgrade finalize")));
+  upgrade();
+  s.loop.advance(35_000);
+  expect(codes()).toEqual(Array(5).fill("ok"));
+});
+
+test("a listing shows a key only for its holder, and levels only with priorities", () => {
+  const s = new Cluster(3);
+  const client = s.client();
+  const listed = () =>
+    s.result(client.call("queue.items", { name })).items.map(one => [one.dedupeKey, one.priority]);
+  s.result(client.call("queue.push", push));
+  s.result(client.call("queue.claim", { name, ttlMs: 60_000 }));
+  expect(listed()).toEqual([["k", undefined]]);
+
+  s.result(client.call("queue.configure", { name, priorityLabel: "level" }));
+  const pushed = s.result(client.call("queue.push", { ...push, labels: { level: "High" } }));
+  expect(listed()).toEqual([
+    [undefined, "normal"],
+    ["k", "high"],
+  ]);
+  expect(s.result(client.call("queue.find", keyed))).toMatchObject({ item: pushed });
+  expect(s.result(client.call("queue.cancel", keyed))).toEqual({ outcome: "cancelled", ...pushed });
+  expect(s.result(client.call("queue.cancel", keyed))).toEqual({ outcome: "notFound" });
+  expect(s.result(client.call("queue.find", keyed))).toEqual({});
+});
