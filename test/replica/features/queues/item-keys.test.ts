@@ -26,6 +26,7 @@ test("the features are rejected until the log has format 10", () => {
 
 test("a listing shows a key only for its holder, and levels only with priorities", () => {
   const s = new Cluster(3);
+  s.loop.advance(1_000);
   const client = s.client();
   const listed = () =>
     s.result(client.call("queue.items", { name })).items.map(one => [one.dedupeKey, one.priority]);
