@@ -23,7 +23,7 @@ func traitsOf(op string) traits {
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
 		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "queue.tenants", "partition.list",
 		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get",
-		"cluster.releases":
+		"cluster.releases", "queue.find":
 		return read
 	case "watch.start", "election.observe", "partition.observe":
 		return read | streamed

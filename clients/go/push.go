@@ -32,7 +32,27 @@ func Dedupe(key string, window time.Duration) PushOption {
 	return func(item fields) {
 		if key != "" || item["dedupeKey"] == nil {
 			item["dedupeKey"], item["dedupeMs"] = key, millis(window)
+			delete(item, "dedupeMode")
 		}
+	}
+}
+
+// DedupeUntilFinished makes the push add nothing until the key's item is done, dead or deleted,
+// however long that takes. The key also stays in use for window after the push, which may be 0.
+// The key must not be empty.
+func DedupeUntilFinished(key string, window time.Duration) PushOption {
+	return dedupeWithMode("untilFinished", key, window)
+}
+
+// DedupeReplace atomically deletes the key's waiting item, and gives the key to the new item. With
+// [Delay] this debounces, and with [At] it reschedules. The push is never dropped, so add a [Group]
+// if the item must not run beside a predecessor that is already running. The key must not be empty,
+// and the caller needs the permission write.
+func DedupeReplace(key string) PushOption { return dedupeWithMode("replace", key, 0) }
+
+func dedupeWithMode(mode, key string, window time.Duration) PushOption {
+	return func(item fields) {
+		item["dedupeMode"], item["dedupeKey"], item["dedupeMs"] = mode, key, millis(window)
 	}
 }
 
@@ -136,11 +156,12 @@ func applyPushOptions(options []PushOption) fields {
 }
 
 // inherit adds the shared options that item lacks. Delay and At exclude each other, so an item that
-// has either one inherits neither.
+// has either one inherits neither. A dedupe mode belongs to the key with which it was given.
 func inherit(item, shared fields) {
-	hasTime := item["delayMs"] != nil || item["atMs"] != nil
+	hasTime, hasKey := item["delayMs"] != nil || item["atMs"] != nil, item["dedupeKey"] != nil
 	for name, value := range shared {
-		if item[name] == nil && !(hasTime && (name == "delayMs" || name == "atMs")) {
+		isExcluded := hasTime && (name == "delayMs" || name == "atMs") || hasKey && name == "dedupeMode"
+		if item[name] == nil && !isExcluded {
 			item[name] = value
 		}
 	}
@@ -161,6 +182,9 @@ func (q *Queue[T]) completeItem(ctx context.Context, item fields, value T) error
 			"omit the option if that is intended", "queue", q.name)
 	}
 	if item["dedupeKey"] == "" {
+		if item["dedupeMode"] != nil {
+			return invalid("the key of DedupeReplace or DedupeUntilFinished is empty; pass a key, or omit the option")
+		}
 		delete(item, "dedupeKey")
 		delete(item, "dedupeMs")
 		q.c.warnOnce(ctx, "holdfast: an item has an empty Dedupe key, so it is not deduplicated; "+

@@ -23,6 +23,18 @@ type StoredItem struct {
 	Age     time.Duration // the time since the push
 }
 
+type wireStoredItem struct {
+	StoredItem
+	wireValue
+	AgeMs, DueInMs int64
+	Priority       string
+}
+
+func (w wireStoredItem) stored() StoredItem {
+	w.Data, w.Age = w.value(), fromMillis(w.AgeMs)
+	return w.StoredItem
+}
+
 // A QueueGroup describes a group that has a backlog or dead items.
 type QueueGroup struct {
 	Group string
@@ -78,10 +90,10 @@ func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem,
 }
 
 // Requeue retries the selected dead items, each of them once, and returns their number. It also ends
-// the delay of items that are selected by ID or with [DelayedItems]. After an error, the number
+// the delay of items that are selected by ID, by key or with [DelayedItems]. After an error, the number
 // covers the items that are known to have been requeued. The permissions are those of [Queue.Purge].
 func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
-	if s.state == "" && s.ids == nil {
+	if s.state == "" && s.ids == nil && s.key == "" {
 		s.state = "dead"
 	}
 	return q.change(ctx, "queue.requeue", s, fields{})
@@ -160,6 +172,15 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Stored
 	if err := s.check(); err != nil {
 		return nil, false, err
 	}
+	if s.key != "" {
+		w, err := q.find(ctx, s.key)
+		if w == nil || s.ids != nil && !slices.Contains(*s.ids, w.ID) {
+			return nil, false, err
+		}
+		s.key = ""
+		items, _, err := q.page(ctx, s.WithIDs(w.ID), after) // The node checks the group and tenant.
+		return items, false, err
+	}
 	if s.ids == nil {
 		return q.list(ctx, s, fields{"afterId": after})
 	}
@@ -178,20 +199,15 @@ func (q *Queue[T]) list(ctx context.Context, s Selection, params fields) ([]Stor
 	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
 	params["tenant"] = optionalText(s.tenant)
 	var result struct {
-		Items []struct {
-			StoredItem
-			wireValue
-			AgeMs int64
-		}
-		More bool
+		Items []wireStoredItem
+		More  bool
 	}
 	if err := q.call(ctx, "queue.items", params, &result); err != nil {
 		return nil, false, err
 	}
 	items := make([]StoredItem, len(result.Items))
 	for i, w := range result.Items {
-		w.Data, w.Age = w.value(), fromMillis(w.AgeMs)
-		items[i] = w.StoredItem
+		items[i] = w.stored()
 	}
 	return items, result.More, nil
 }

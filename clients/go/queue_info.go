@@ -13,11 +13,14 @@ type Backlog struct {
 	Claimed int
 	Dead    int
 	// Claimable is the number of ready items that limits and pauses allow to be claimed now. Nodes
-	// before release 0.9.0 do not report it.
+	// before release 0.9.0 do not report it, and it is 0 in [Priorities].
 	Claimable int
 	// Waiting is the longest current wait of an item.
 	Waiting time.Duration
 }
+
+// Priorities contains the backlog of each level.
+type Priorities struct{ High, Normal, Low Backlog }
 
 // Limits are the limits of a queue or a tenant. Zero means no limit.
 type Limits struct {
@@ -32,6 +35,8 @@ type QueueSettings struct {
 	MaxAttempts               int
 	RetryDelay, MaxRetryDelay time.Duration
 	MaxItemRun                time.Duration
+	KeepDead                  time.Duration // 0 if dead items do not expire
+	PriorityLabel             string        // empty while priorities are turned off
 	BlockOnDead, Paused       bool
 }
 
@@ -58,6 +63,8 @@ type QueueInfo struct {
 	TenantCount    int
 	BlockedGroups  int // the number of groups that a dead item blocks
 	DedupeKeys     int
+	Expired        int64       // the number of dead items that KeepDead has deleted
+	Priorities     *Priorities // nil in a queue without priorities
 }
 
 // Inspect returns the queue's settings and counts. An unused queue has the default settings.
@@ -71,7 +78,8 @@ func (q *Queue[T]) Inspect(ctx context.Context) (QueueInfo, error) {
 			ReturnDelaysTenant bool
 		}
 		Pause                                  *wirePause
-		OldestMs                               int64
+		Priorities                             *wirePriorities
+		OldestMs, Expired                      int64
 		TenantCount, BlockedGroups, DedupeKeys int
 	}
 	if err := q.call(ctx, "queue.inspect", fields{}, &w); err != nil {
@@ -83,17 +91,19 @@ func (q *Queue[T]) Inspect(ctx context.Context) (QueueInfo, error) {
 		TenantSettings: TenantSettings{tenants.limits(), tenants.Label, tenants.ReturnDelaysTenant},
 		Oldest:         fromMillis(w.OldestMs), TenantCount: w.TenantCount,
 		BlockedGroups: w.BlockedGroups, DedupeKeys: w.DedupeKeys,
+		Expired: w.Expired, Priorities: w.Priorities.info(),
 	}, nil
 }
 
 type wireQueueSettings struct {
 	QueueSettings
-	RateWindowMs, RetryMs, RetryMaxMs, MaxRunMs int64
+	RateWindowMs, RetryMs, RetryMaxMs, MaxRunMs, KeepDeadMs int64
 }
 
 func (w wireQueueSettings) settings() QueueSettings {
 	w.RetryDelay, w.MaxRetryDelay = fromMillis(w.RetryMs), fromMillis(w.RetryMaxMs)
 	w.RateWindow, w.MaxItemRun = fromMillis(w.RateWindowMs), fromMillis(w.MaxRunMs)
+	w.KeepDead = fromMillis(w.KeepDeadMs)
 	return w.QueueSettings
 }
 
@@ -105,6 +115,15 @@ type wireBacklog struct {
 func (w wireBacklog) backlog() Backlog {
 	w.Waiting = fromMillis(w.WaitingMs)
 	return w.Backlog
+}
+
+type wirePriorities struct{ High, Normal, Low wireBacklog }
+
+func (w *wirePriorities) info() *Priorities {
+	if w == nil {
+		return nil
+	}
+	return &Priorities{w.High.backlog(), w.Normal.backlog(), w.Low.backlog()}
 }
 
 type wireLimits struct {

@@ -5,8 +5,8 @@ import "slices"
 // A Selection chooses items of a queue. Its methods return a narrower copy. The zero value is
 // invalid, and a missing name or ID never selects further items.
 type Selection struct {
-	valid                bool
-	state, group, tenant string
+	valid                     bool
+	state, group, tenant, key string
 	// ids is sorted, or nil to allow any ID. The pointer keeps the type comparable.
 	ids *[]int64
 }
@@ -22,6 +22,10 @@ func DelayedItems() Selection { return Selection{valid: true, state: "delayed"} 
 
 // ItemsByID selects the given items in every state. Without IDs, it selects nothing.
 func ItemsByID(ids ...int64) Selection { return AllItems().WithIDs(ids...) }
+
+// ItemByKey selects the item that holds a dedupe key, as if by its ID. An empty key makes the
+// selection invalid. The key is looked up first, so use [Queue.Cancel] to delete atomically.
+func ItemByKey(key string) Selection { return Selection{valid: key != "", key: key} }
 
 // WithIDs limits s to the given items. Without IDs, it selects nothing.
 func (s Selection) WithIDs(ids ...int64) Selection {

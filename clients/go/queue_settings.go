@@ -55,6 +55,19 @@ func BlockOnDead(blocks bool) QueueOption {
 	return queueOption(func(p fields) { p["blockOnDead"] = blocks })
 }
 
+// KeepDead deletes each dead item d after its death, including the items that are already dead. An
+// item that blocks its group never expires. The time is at least ten minutes, and needs the
+// permission write. Zero turns expiry off.
+func KeepDead(d time.Duration) QueueOption {
+	return queueOption(func(p fields) { p["keepDeadMs"] = millis(d) })
+}
+
+// PriorityLabel names the label that contains an item's priority: "high", "normal" or "low". An
+// item without the label is normal. An empty name turns priorities off.
+func PriorityLabel(name string) QueueOption {
+	return queueOption(func(p fields) { p["priorityLabel"] = name })
+}
+
 // Configure changes the given settings for all producers and workers, and keeps the other settings.
 func (q *Queue[T]) Configure(ctx context.Context, options ...QueueOption) error {
 	params := fields{}

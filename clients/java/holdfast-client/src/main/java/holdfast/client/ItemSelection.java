@@ -4,6 +4,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.NavigableSet;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.TreeSet;
 
 /**
@@ -13,7 +14,7 @@ import java.util.TreeSet;
  * <p>Instances are immutable. The methods that narrow a selection return a copy.
  */
 public final class ItemSelection {
-  /** The parameters of {@code queue.items}. */
+  /** The parameters of {@code queue.items}, and the {@code dedupeKey} of {@code queue.find}. */
   final Fields filter;
 
   /** Null allows any ID. */
@@ -49,6 +50,14 @@ public final class ItemSelection {
     return all().withIds(ids);
   }
 
+  /**
+   * Selects the item that holds a dedupe key, as if by its ID. The key is looked up first, so use
+   * {@link WorkQueue#cancel} to delete atomically.
+   */
+  public static ItemSelection byKey(String key) {
+    return all().with("dedupeKey", key);
+  }
+
   /** Limits the selection to the given items. */
   public ItemSelection withIds(Collection<Long> ids) {
     if (ids.stream().anyMatch(id -> id < 1)) {
@@ -72,5 +81,11 @@ public final class ItemSelection {
       throw new IllegalArgumentException("the " + name + " must not be empty");
     }
     return new ItemSelection(filter.with(name, value), ids);
+  }
+
+  /** Replaces the key with the ID of its item. Without an item, the result selects nothing. */
+  ItemSelection withKeyHeldBy(Optional<Long> id) {
+    var allowed = id.filter(found -> ids == null || ids.contains(found)).stream().toList();
+    return new ItemSelection(filter.with("dedupeKey", null), new TreeSet<>(allowed));
   }
 }

@@ -97,6 +97,16 @@ public final class ListedItem<T> {
     return fields.duration("dueInMs");
   }
 
+  /** Returns the dedupe key, while the item holds it. */
+  public Optional<String> dedupeKey() {
+    return fields.optionalText("dedupeKey");
+  }
+
+  /** Returns {@code high}, {@code normal} or {@code low} if the queue has priorities. */
+  public Optional<String> priority() {
+    return fields.optionalText("priority");
+  }
+
   @Override
   public String toString() {
     return "item " + id() + " (" + fields.text("state") + ")";

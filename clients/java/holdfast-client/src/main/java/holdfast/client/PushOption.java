@@ -40,6 +40,29 @@ public final class PushOption {
         Fields.of("dedupeKey", key).with("dedupeMs", Clock.millis("the time", time)));
   }
 
+  /**
+   * Makes further pushes with this key add nothing until the item is done, dead or deleted, however
+   * long that takes.
+   */
+  public static PushOption dedupeUntilFinished(String key) {
+    return new PushOption(dedupeKey(key).fields.with("dedupeMode", "untilFinished"));
+  }
+
+  /** Like {@link #dedupeUntilFinished(String)}, but also for at least this time after the push. */
+  public static PushOption dedupeUntilFinished(String key, Duration time) {
+    return new PushOption(dedupeKey(key, time).fields.with("dedupeMode", "untilFinished"));
+  }
+
+  /**
+   * Atomically deletes the key's waiting item, and gives the key to the new item. With {@link
+   * #delay} this debounces, and with {@link #at} it reschedules. The push is never dropped, so add
+   * a {@link #group} if the item must not run beside a predecessor that is already running. The
+   * caller needs the permission {@code write}.
+   */
+  public static PushOption dedupeReplace(String key) {
+    return new PushOption(dedupeKey(key).fields.with("dedupeMode", "replace"));
+  }
+
   /** Attaches labels, which {@link Item#labels} returns. */
   public static PushOption labels(Map<String, String> labels) {
     return new PushOption(Fields.of("labels", Map.copyOf(labels)));

@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /** Lists and changes the selected items of a queue. */
@@ -14,10 +15,11 @@ final class QueueContents {
   }
 
   Stream<Fields> items(ItemSelection selection) {
-    return pages(selection).flatMap(List::stream);
+    return pages(resolveKey(selection)).flatMap(List::stream);
   }
 
-  int requeue(ItemSelection selection) {
+  int requeue(ItemSelection given) {
+    ItemSelection selection = resolveKey(given);
     boolean isExplicit = selection.ids != null || selection.filter.has("state");
     return batches(isExplicit ? selection : selection.with("state", "dead"))
         .mapToInt(ids -> change("queue.requeue", Fields.of("ids", ids), "requeued"))
@@ -27,9 +29,20 @@ final class QueueContents {
   int purge(ItemSelection selection, String reason) {
     // The state spares an item that was requeued or claimed after the listing.
     Fields params = queue.because(reason).with("state", selection.filter.map().get("state"));
-    return batches(selection)
+    return batches(resolveKey(selection))
         .mapToInt(ids -> change("queue.purge", params.with("ids", ids), "purged"))
         .sum();
+  }
+
+  Optional<Fields> find(String key) {
+    return queue.call("queue.find", Fields.of("dedupeKey", key)).optionalObject("item");
+  }
+
+  private ItemSelection resolveKey(ItemSelection selection) {
+    String key = selection.filter.text("dedupeKey");
+    return key.isEmpty()
+        ? selection
+        : selection.withKeyHeldBy(find(key).map(item -> item.number("id")));
   }
 
   private int change(String operation, Fields params, String count) {

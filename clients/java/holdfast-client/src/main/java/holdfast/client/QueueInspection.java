@@ -45,6 +45,16 @@ public final class QueueInspection {
       return fields.flag("blockOnDead");
     }
 
+    /** Returns the time after which a dead item expires, or zero. */
+    public Duration keepDead() {
+      return fields.duration("keepDeadMs");
+    }
+
+    /** Returns the label that contains an item's priority, if priorities are turned on. */
+    public Optional<String> priorityLabel() {
+      return fields.optionalText("priorityLabel");
+    }
+
     @Override
     public String toString() {
       return fields.map().toString();
@@ -73,6 +83,36 @@ public final class QueueInspection {
     /** Returns whether the delay of {@link Item#giveBack} holds back the whole tenant. */
     public boolean returnDelaysTenant() {
       return fields.flag("returnDelaysTenant");
+    }
+
+    @Override
+    public String toString() {
+      return fields.map().toString();
+    }
+  }
+
+  /** The backlog of each level. {@link QueueBacklog#claimable} is not reported for a level. */
+  public static final class Priorities {
+
+    private final Fields fields;
+
+    Priorities(Fields fields) {
+      this.fields = fields;
+    }
+
+    /** Returns the backlog of the level {@code high}. */
+    public QueueBacklog high() {
+      return new QueueBacklog(fields.object("high"));
+    }
+
+    /** Returns the backlog of the level {@code normal}. */
+    public QueueBacklog normal() {
+      return new QueueBacklog(fields.object("normal"));
+    }
+
+    /** Returns the backlog of the level {@code low}. */
+    public QueueBacklog low() {
+      return new QueueBacklog(fields.object("low"));
     }
 
     @Override
@@ -125,6 +165,16 @@ public final class QueueInspection {
   /** Returns the number of dedupe keys in use. */
   public int dedupeKeys() {
     return (int) fields.number("dedupeKeys");
+  }
+
+  /** Returns the number of dead items that have expired. */
+  public long expired() {
+    return fields.number("expired");
+  }
+
+  /** Returns the backlog of each level, if the queue has priorities. */
+  public Optional<Priorities> priorities() {
+    return fields.optionalObject("priorities").map(Priorities::new);
   }
 
   @Override

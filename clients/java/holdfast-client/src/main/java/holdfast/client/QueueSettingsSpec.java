@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import java.time.Duration;
+import java.util.Objects;
 
 /** The changes of {@link WorkQueue#configure}. A setting that is not set keeps its value. */
 public final class QueueSettingsSpec extends LimitsSpec<QueueSettingsSpec> {
@@ -25,5 +26,22 @@ public final class QueueSettingsSpec extends LimitsSpec<QueueSettingsSpec> {
   /** Sets whether a dead item blocks its group until the item is requeued or purged. */
   public QueueSettingsSpec blockOnDead(boolean blocks) {
     return set("blockOnDead", blocks);
+  }
+
+  /**
+   * Deletes each dead item this long after its death, including the items that are already dead. An
+   * item that blocks its group never expires. The time is at least ten minutes, and needs the
+   * permission {@code write}. Zero turns expiry off.
+   */
+  public QueueSettingsSpec keepDead(Duration time) {
+    return set("keepDeadMs", Clock.millis("keepDead", time));
+  }
+
+  /**
+   * Names the label that contains an item's priority: {@code high}, {@code normal} or {@code low}.
+   * An item without the label is normal. An empty name turns priorities off.
+   */
+  public QueueSettingsSpec priorityLabel(String label) {
+    return set("priorityLabel", Objects.requireNonNull(label));
   }
 }

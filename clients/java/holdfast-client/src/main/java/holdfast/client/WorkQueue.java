@@ -1,7 +1,9 @@
 package holdfast.client;
 
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
@@ -18,6 +20,26 @@ public final class WorkQueue<T> {
    * @param isDuplicate whether an earlier item had the same dedupe key, so that nothing was added
    */
   public record Pushed(long id, boolean isDuplicate) {}
+
+  /**
+   * The result of cancelling by key.
+   *
+   * @param outcome what happened to the key's item
+   * @param id the item's ID, or 0 if no item holds the key
+   */
+  public record Cancellation(Outcome outcome, long id) {
+    /** What happened to the key's item. */
+    public enum Outcome {
+      /** A waiting or dead item was deleted. */
+      CANCELLED,
+      /** The item is claimed, and was spared. */
+      RUNNING,
+      /** A claimed item was deleted, and its handler is told to stop. */
+      INTERRUPTED,
+      /** No item holds the key. */
+      NOT_FOUND
+    }
+  }
 
   private final Core core;
   private final String name;
@@ -103,8 +125,8 @@ public final class WorkQueue<T> {
 
   /**
    * Retries the selected dead items, and returns their number. This also ends the delay of items
-   * that are selected by ID or with {@link ItemSelection#delayed}. Permissions and failures are as
-   * for {@link #purge}.
+   * that are selected by ID, by key or with {@link ItemSelection#delayed}. Permissions and failures
+   * are as for {@link #purge}.
    */
   public int requeue(ItemSelection selection) {
     return contents.requeue(selection);
@@ -119,5 +141,38 @@ public final class WorkQueue<T> {
    */
   public int purge(ItemSelection selection, String reason) {
     return contents.purge(selection, reason);
+  }
+
+  /**
+   * Returns the item that holds a dedupe key, without claiming it. An item holds the key of {@link
+   * PushOption#dedupeUntilFinished} or {@link PushOption#dedupeReplace} even while it is claimed or
+   * dead.
+   */
+  public Optional<ListedItem<T>> find(String key) {
+    return contents.find(key).map(fields -> new ListedItem<>(fields, codec));
+  }
+
+  /**
+   * Atomically deletes the item that holds a dedupe key, unless the item is running. The caller
+   * needs the permission {@code write}.
+   */
+  public Cancellation cancel(String key) {
+    return cancel(key, false);
+  }
+
+  private Cancellation cancel(String key, boolean includeRunning) {
+    Fields response =
+        calls.call(
+            "queue.cancel", Fields.of("dedupeKey", key).with("includeRunning", includeRunning));
+    String outcome =
+        response.text("outcome").replace("notFound", "not_found").toUpperCase(Locale.ROOT);
+    return new Cancellation(Cancellation.Outcome.valueOf(outcome), response.number("id"));
+  }
+
+  /**
+   * Like {@link #cancel(String)}, but also deletes a running item, and tells its handler to stop.
+   */
+  public Cancellation cancelIncludingRunning(String key) {
+    return cancel(key, true);
   }
 }

@@ -1,0 +1,70 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// A FoundItem is the result of [Queue.Find].
+type FoundItem[T any] struct {
+	StoredItem
+	Value    T
+	DueIn    time.Duration // the time until the item's delay or claim expires, or 0
+	Priority string        // "high", "normal" or "low", or empty in a queue without priorities
+}
+
+// Find returns the item that holds a dedupe key, without claiming it. An item holds the key of
+// [DedupeUntilFinished] or [DedupeReplace] even while it is claimed or dead. If the value cannot be
+// decoded, Find returns the rest of the item together with an error.
+func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], found bool, err error) {
+	w, err := q.find(ctx, key)
+	if w == nil {
+		return item, false, err
+	}
+	item = FoundItem[T]{StoredItem: w.stored(), DueIn: fromMillis(w.DueInMs), Priority: w.Priority}
+	if item.Value, err = q.codec.Decode(item.Data); err != nil {
+		err = fmt.Errorf("holdfast: item %d of %s cannot be decoded: %w", item.ID, q.name, err)
+	}
+	return item, true, err
+}
+
+// find returns nil if no item holds the key.
+func (q *Queue[T]) find(ctx context.Context, key string) (*wireStoredItem, error) {
+	var result struct{ Item *wireStoredItem }
+	if err := q.call(ctx, "queue.find", fields{"dedupeKey": key}, &result); err != nil {
+		return nil, err
+	}
+	return result.Item, nil
+}
+
+// CancelOptions configure [Queue.Cancel].
+type CancelOptions struct {
+	// IncludeRunning also deletes an item that a worker has claimed, and tells its handler to stop.
+	IncludeRunning bool
+}
+
+// A CancelOutcome says what [Queue.Cancel] did.
+type CancelOutcome string
+
+// These are the outcomes of [Queue.Cancel].
+const (
+	ItemCancelled   CancelOutcome = "cancelled"   // A waiting or dead item was deleted.
+	ItemRunning     CancelOutcome = "running"     // The item is claimed, and was spared.
+	ItemInterrupted CancelOutcome = "interrupted" // A claimed item was deleted.
+	ItemNotFound    CancelOutcome = "notFound"    // No item holds the key.
+)
+
+// A Cancellation is the result of [Queue.Cancel].
+type Cancellation struct {
+	Outcome CancelOutcome
+	ID      int64 // 0 if no item holds the key
+}
+
+// Cancel atomically deletes the item that holds a dedupe key, and frees the key. By default, it
+// spares an item that is running. The caller needs the permission write.
+func (q *Queue[T]) Cancel(ctx context.Context, key string, o CancelOptions) (Cancellation, error) {
+	var result Cancellation
+	err := q.call(ctx, "queue.cancel", fields{"dedupeKey": key, "includeRunning": o.IncludeRunning}, &result)
+	return result, err
+}
