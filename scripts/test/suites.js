@@ -165,7 +165,7 @@ export const SUITES = [
     about: "the examples, and the code in the manual",
     files: e2e(
       ...["example-", "guide-fencing.", "guide-go.", "guide-jobs."],
-      ...["snippets.", "testing-kit."],
+      ...["guide-queue-recipes.", "snippets.", "testing-kit."],
     ),
     needs: ["python", "postgres", "redis", "go", "ruby"],
     covers: [
