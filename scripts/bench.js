@@ -29,6 +29,11 @@ const BENCHMARKS = {
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
   tenants: node("dist/bench/tenants/main.js"),
+  "keys-priorities": node(
+    "--expose-gc",
+    "--max-old-space-size=4096",
+    "dist/bench/keys-priorities/main.js",
+  ),
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: node("dist/bench/peers/python/main.js"),

@@ -4,10 +4,11 @@ import { startHoldfast } from "../load/cluster.js";
 import type { MeasuredQueue } from "./measured-queue.js";
 
 export interface Labelling {
-  /** The number of values of the label `tenant`, which the pushed items get in turn. */
-  readonly values: number;
-  /** Whether the queue treats that label as its tenant. */
-  readonly hasTenants: boolean;
+  readonly label: "tenant" | "priority";
+  /** The label's values, which the pushed items get in turn. */
+  readonly values: readonly string[];
+  /** Whether the queue treats the label as its tenant or priority. */
+  readonly isOn: boolean;
 }
 
 export async function startHoldfastQueue(
@@ -23,19 +24,18 @@ export async function startHoldfastQueue(
     await cluster.stop();
   };
   try {
-    if (labelling?.hasTenants)
-      await hf.call("queue.configuretenants", { name: "bench", label: "tenant" });
+    const label = labelling?.isOn ? labelling.label : null;
+    if (label === "tenant") await queue.configureTenants({ label });
+    if (label === "priority") await queue.configure({ priorityLabel: label });
   } catch (error) {
     await stop();
     throw error;
   }
+  const options = labelling?.values.map(value => ({ labels: { [labelling.label]: value } }));
   let pushed = 0;
   return {
     name: "holdfast",
-    push: value =>
-      labelling === undefined
-        ? queue.push(value)
-        : queue.push(value, { labels: { tenant: `tenant-${pushed++ % labelling.values}` } }),
+    push: value => queue.push(value, options?.[pushed++ % options.length]),
     async work(count, concurrency) {
       const finished = new AbortController();
       let done = 0;

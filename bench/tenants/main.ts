@@ -6,20 +6,14 @@ import { BULLMQ_VERSION, startBullmq } from "../peers/bullmq/queue.js";
 import { redisVersion } from "../peers/versions.js";
 import { workFolder } from "../processes.js";
 import { startHoldfastQueue } from "../queues/holdfast-queue.js";
-import { type MeasuredQueue, measureRound } from "../queues/measured-queue.js";
+import { measureInTurns, type RatesInTurns } from "../queues/measured-queue.js";
 import { commandOf, type Measured, measured, writeResult } from "../result-file.js";
 import { CASES, type CaseName, type Fairness, measureFairness } from "./fairness.js";
 import { fairnessTable, tenantRatesTable, throttledTables } from "./tables.js";
 import { measureThrottled, type Throttled } from "./throttled.js";
 
-type System = "tenants" | "labels" | "bullmq";
-
-export interface TenantRates {
+export interface TenantRates extends RatesInTurns<"tenants" | "labels" | "bullmq"> {
   readonly tenants: number;
-  readonly items: number;
-  readonly concurrency: number;
-  /** The items per second in each round. */
-  readonly rates: Readonly<Record<System, Readonly<Record<"push" | "work", number[]>>>>;
 }
 
 /** A step is absent if `--only` has left it out. */
@@ -30,8 +24,6 @@ export interface Tenants extends Measured {
 }
 
 const STEPS = ["fairness", "throughput", "throttled"];
-const CONCURRENCY = 64;
-const WARM_UP_ROUNDS = 2;
 
 const { values: flags } = parseArgs({
   options: {
@@ -50,31 +42,17 @@ const items = positive("items", flags.items);
 const rounds = positive("rounds", flags.rounds);
 if (items < tenants) throw new Error("--items must be at least --tenants");
 
-/** The systems take turns, and their order is reversed after each round. */
 async function measureThroughput(): Promise<TenantRates> {
   const folder = workFolder();
-  const none = () => ({ push: [], work: [] });
-  const rates: TenantRates["rates"] = { tenants: none(), labels: none(), bullmq: none() };
-  const queues: [System, MeasuredQueue][] = [];
-  try {
-    for (const system of ["tenants", "labels"] as const) {
-      const labelling = { values: tenants, hasTenants: system === "tenants" };
-      queues.push([system, await startHoldfastQueue(join(folder, system), labelling)]);
-    }
-    queues.push(["bullmq", await startBullmq(join(folder, "redis"))]);
-    for (let round = -WARM_UP_ROUNDS; round < rounds; round++) {
-      for (const [system, queue] of round % 2 === 0 ? queues : queues.toReversed()) {
-        const { push, work } = await measureRound(queue, items, CONCURRENCY);
-        if (round < 0) continue;
-        rates[system].push.push(push);
-        rates[system].work.push(work);
-        console.log(`round ${round + 1}, ${system}: ${push} pushes/s, ${work} claims/s`);
-      }
-    }
-  } finally {
-    await Promise.all(queues.map(([, queue]) => queue.stop()));
-  }
-  return { tenants, items, concurrency: CONCURRENCY, rates };
+  const values = Array.from({ length: tenants }, (_, at) => `tenant-${at}`);
+  const start = (name: string, isOn: boolean) =>
+    startHoldfastQueue(join(folder, name), { label: "tenant", values, isOn });
+  const systems = {
+    tenants: () => start("tenants", true),
+    labels: () => start("labels", false),
+    bullmq: () => startBullmq(join(folder, "redis")),
+  };
+  return { tenants, ...(await measureInTurns(systems, items, rounds)) };
 }
 
 let result: Tenants = measured(commandOf("tenants"), rounds);

@@ -1,22 +1,10 @@
 /** The state machine's cost of claims and of sweeps in a queue with many throttled tenants. */
-import { nodeBytes } from "#src/server/ports/index.js";
-import {
-  type Command,
-  type CommandResult,
-  ENTRY_FORMAT,
-  EntryBuilder,
-  listTenants,
-  type MachineOutput,
-  runToEnd,
-  SILENT,
-  StateMachine,
-  summarizeTenants,
-} from "#src/state/index.js";
+import { type Command, listTenants, runToEnd, summarizeTenants } from "#src/state/index.js";
 import { median } from "../load/report.js";
+import { BareMachine, PER_ENTRY, times } from "../queues/bare-machine.js";
 
 const QUEUE = "bench";
 const LEASE = "5e550000";
-const PER_ENTRY = 64;
 /** A lease can hold at most 1,000 claims, so claims are acknowledged in batches of this size. */
 const BATCH = 15 * PER_ENTRY;
 /** One in this many tenants has a rate limit that it never reaches. */
@@ -45,9 +33,6 @@ interface Sweeps {
   readonly changeStepMs: number;
 }
 
-const times = <T>(length: number, make: (at: number) => T): T[] =>
-  Array.from({ length }, (_, at) => make(at));
-
 const push = (tenant: string): Command => ({
   kind: "queue.push",
   name: QUEUE,
@@ -70,13 +55,9 @@ function stepsOf(work: (endStep: () => void) => void): number[] {
 }
 
 class ThrottledQueue {
-  readonly #machine = new StateMachine(nodeBytes);
-  readonly #builder = new EntryBuilder(nodeBytes);
+  readonly #machine = new BareMachine();
   readonly #free: readonly string[];
   readonly #throttled: number;
-  #timeMs = 1_700_000_000_000;
-  #index = 0;
-  #proposals = 0;
 
   /** Every throttled tenant has used up its rate, and has one more item that is ready. */
   constructor(tenants: number) {
@@ -85,7 +66,7 @@ class ThrottledQueue {
     this.#free = names.filter((_, at) => at % FREE_EVERY === 0);
     this.#throttled = throttled.length;
     const limits = { rateLimit: 10_000, rateWindowMs: 1_000 };
-    this.#run([
+    this.#machine.run([
       { kind: "lease.grant", lease: LEASE, ttlMs: 15_000 },
       setDefaultRate(1),
       ...this.#free.map(
@@ -98,14 +79,14 @@ class ThrottledQueue {
 
   /** Returns the microseconds of CPU time for one claim of a tenant that is not throttled. */
   measureClaims(count: number): number {
-    this.#run(times(count, at => push(this.#free[at % this.#free.length] as string)));
+    this.#machine.run(times(count, at => push(this.#free[at % this.#free.length] as string)));
     return this.#claim(count) / count;
   }
 
   /** Call this last, because the change of the default rate releases all tenants. */
   measureSweeps(): Sweeps {
     const { state } = this.#machine;
-    const nowMs = this.#timeMs + 60_000;
+    const nowMs = this.#machine.timeMs + 60_000;
     const moment = {
       nowMs,
       lateBeforeMs: nowMs - 10_000,
@@ -125,7 +106,9 @@ class ThrottledQueue {
     const longestStep = (read: typeof list): number =>
       median(times(READS, () => Math.max(...stepsOf(read))));
     const [summaryMs, listStepMs] = [longestStep(summarize), longestStep(list)];
-    const change = stepsOf(endStep => this.#apply(this.#encode([setDefaultRate(2)]), endStep));
+    const change = stepsOf(endStep =>
+      this.#machine.apply(this.#machine.encode([setDefaultRate(2)]), endStep),
+    );
     const changeMs = change.reduce((sum, ms) => sum + ms, 0);
     return { summaryMs, listStepMs, changeMs, changeStepMs: Math.max(...change) };
   }
@@ -141,49 +124,18 @@ class ThrottledQueue {
     };
     let us = 0;
     for (let left = count; left > 0; left -= BATCH) {
-      const payloads = this.#encode(times(Math.min(left, BATCH), () => claim));
+      const payloads = this.#machine.encode(times(Math.min(left, BATCH), () => claim));
       const before = process.cpuUsage();
-      const results = this.#apply(payloads);
+      const results = this.#machine.apply(payloads);
       const { user, system } = process.cpuUsage(before);
       us += user + system;
       const acks = results.map((result): Command => {
         if (result.kind !== "claimed" || result.count !== 1) throw new Error("a claim was empty");
         return { kind: "queue.ack", name: QUEUE, token: result.token, puts: [] };
       });
-      this.#run(acks);
+      this.#machine.run(acks);
     }
     return us;
-  }
-
-  #run(commands: readonly Command[]): void {
-    this.#apply(this.#encode(commands));
-  }
-
-  #encode(commands: readonly Command[]): Uint8Array[] {
-    return times(Math.ceil(commands.length / PER_ENTRY), entry => {
-      this.#timeMs += 4;
-      this.#builder.begin(this.#timeMs, this.#timeMs, ENTRY_FORMAT);
-      for (const command of commands.slice(entry * PER_ENTRY, (entry + 1) * PER_ENTRY))
-        this.#builder.encode(command, { boot: 0x123456789abc, number: ++this.#proposals }, null);
-      return this.#builder.finish();
-    });
-  }
-
-  /** Throws if a command is rejected, because a rejected command would measure nothing. */
-  #apply(payloads: readonly Uint8Array[], endStep?: () => void): CommandResult[] {
-    const results: CommandResult[] = [];
-    const out: MachineOutput = {
-      ...SILENT,
-      answer: (_boot, _number, result) => results.push(result),
-      shouldEndSlice: () => {
-        endStep?.();
-        return false;
-      },
-    };
-    for (const payload of payloads) this.#machine.apply(++this.#index, payload, out);
-    const rejected = results.find(({ kind }) => kind === "refused");
-    if (rejected !== undefined) throw new Error(`rejected: ${JSON.stringify(rejected)}`);
-    return results;
   }
 }
 
