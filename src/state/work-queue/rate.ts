@@ -7,7 +7,7 @@
  * wall clock, so neither a leader change nor a clock adjustment can shorten a window.
  */
 import { count, type Of, struct } from "../command/field.js";
-import { type QueueSettings } from "./settings.js";
+import type { QueueSettings } from "./settings.js";
 
 /**
  * Claims that were made close together. They all count until the last claim has left the window, so

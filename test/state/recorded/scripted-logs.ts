@@ -46,8 +46,7 @@ const token = (n: number) =>
     passwordId: 0,
   });
 
-const firstToken = (log: LogWriter) =>
-  listQueueItems(log.state, "q", 0, 1).items[0]?.token ?? 0;
+const firstToken = (log: LogWriter) => listQueueItems(log.state, "q", 0, 1).items[0]?.token ?? 0;
 
 /** Repeats a command until all of its fields are tested. */
 function testAllBounds(log: LogWriter, make: (n: number) => Command): void {

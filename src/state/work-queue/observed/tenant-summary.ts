@@ -4,7 +4,7 @@
  */
 
 import type { ObservedState } from "../../observed-state.js";
-import { type QueuePause } from "../pause.js";
+import type { QueuePause } from "../pause.js";
 import type { TenantLimits } from "../tenants/limits.js";
 import { type Hold, SHARED, type Tenant } from "../tenants/tenant.js";
 import type { ObservedTenant } from "./observed-tenant.js";

@@ -11,7 +11,7 @@ import { WORK } from "../../work.js";
 import { changedPause, pauseBytes } from "../pause.js";
 import { checkPauseReason, checkRate } from "../setting-checks.js";
 import { wakeWorkers } from "../transition.js";
-import { type WorkQueue } from "../work-queue.js";
+import type { WorkQueue } from "../work-queue.js";
 import {
   activeLimits,
   areLimitsEqual,
