@@ -90,6 +90,7 @@ class ThrottledQueue {
     const moment = {
       nowMs,
       lateBeforeMs: nowMs - 10_000,
+      lowAdvancedMs: 0,
       recentAfterMs: nowMs,
       pausedBeforeMs: 0,
       overdueMs: () => 0,

@@ -259,7 +259,8 @@ groups:
         expr: >-
           max by (job) (holdfast_state_dead_items) > 0
           unless sum by (job) (holdfast_findings{code=~"dead-items|dead-item-blocks"}) == 0
-        for: 10m
+        # Dead items can expire after 10 minutes.
+        for: 5m
         labels: { severity: warning }
         annotations:
           summary: "dead items in work queues: {{ $value }}"

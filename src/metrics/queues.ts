@@ -8,6 +8,14 @@ const OUTCOMES = ["done", "failed", "dead"] as const;
 
 export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec): Family[] {
   const labelled = queues.map(queue => ({ queue, labels: nameLabels("queue", queue.name, codec) }));
+  const levels = labelled.flatMap(({ queue: { priorities }, labels }) =>
+    priorities === undefined
+      ? []
+      : Object.entries(priorities).map(([priority, level]) => ({
+          level,
+          labels: { ...labels, priority },
+        })),
+  );
   return [
     gauge(
       "holdfast_queue_items",
@@ -23,7 +31,7 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
     ),
     gauge(
       "holdfast_queue_waiting_seconds",
-      "The longest current wait of a ready or blocked item.",
+      "The longest current wait of a ready or blocked item. Low items count only while none is completed.",
       labelled.map(({ queue, labels }) => ({ labels, value: (queue.waitingMs ?? 0) / 1_000 })),
     ),
     gauge(
@@ -38,6 +46,26 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
         labels,
         value: Number(queue.isWaitAccepted === true),
       })),
+    ),
+    gauge(
+      "holdfast_queue_priority_items",
+      "Items of work queues with priorities, by priority and state.",
+      levels.flatMap(({ level, labels }) =>
+        STATES.map(state => ({ labels: { ...labels, state }, value: level[state] })),
+      ),
+    ),
+    gauge(
+      "holdfast_queue_priority_waiting_seconds",
+      "The longest current wait of a ready or blocked item, by priority.",
+      levels.map(({ level, labels }) => ({ labels, value: (level.waitingMs ?? 0) / 1_000 })),
+    ),
+    counter(
+      "holdfast_queue_expired_items_total",
+      "Dead items that were deleted after the queue's keepDeadMs.",
+      // The series starts at 0, so that `increase` sees the first expiry.
+      labelled
+        .filter(({ queue }) => (queue.expired ?? queue.settings.keepDeadMs) !== undefined)
+        .map(({ queue, labels }) => ({ labels, value: queue.expired ?? 0 })),
     ),
   ];
 }

@@ -89,7 +89,7 @@ export { type ItemState, type QueueItem, stateOf } from "./work-queue/item.js";
 export * from "./work-queue/observed/read-affected.js";
 export * from "./work-queue/observed/read-priorities.js";
 export * from "./work-queue/observed/tenant-summary.js";
-export { type Priority, priorityOf } from "./work-queue/priorities.js";
+export { PRIORITIES, type Priority, priorityOf } from "./work-queue/priorities.js";
 export * from "./work-queue/read.js";
 export * from "./work-queue/read-groups.js";
 export * from "./work-queue/read-items.js";

@@ -239,6 +239,19 @@ test("/metrics has the items of each work queue, and how long the next one has w
     'holdfast_queue_attempts_total{queue="mails",outcome="failed"} 5',
     'holdfast_queue_attempts_total{queue="mails",outcome="dead"} 4',
   ]);
+  const priorities = { high: { ...counts, waitingMs: 500 }, normal: counts, low: counts };
+  node.coordinator.workQueues = [
+    { name: "a", settings: { ...settings, keepDeadMs: 600_000 }, ...counts, priorities },
+    { name: "b", settings, ...counts, expired: 6 },
+  ];
+  expect((await node.ask("GET", "/metrics")).text.split("\n")).toEqual(
+    expect.arrayContaining([
+      'holdfast_queue_priority_items{queue="a",priority="low",state="ready"} 2',
+      'holdfast_queue_priority_waiting_seconds{queue="a",priority="high"} 0.5',
+      'holdfast_queue_expired_items_total{queue="a"} 0',
+      'holdfast_queue_expired_items_total{queue="b"} 6',
+    ]),
+  );
   const names = ["%E9", "\u00e9", "\u00c3\u00a9"];
   node.coordinator.workQueues = names.map(name => ({ name, settings, ...counts }));
   const labels = (await node.ask("GET", "/metrics")).text.matchAll(/^holdfast_queue_waiting.*/gm);

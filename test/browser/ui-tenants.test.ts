@@ -94,12 +94,26 @@ test("a queue without tenants neither mentions nor requests them", async () => {
   await push("plain", "acme");
   await open("?queue=plain");
   await shows("main", "customer=acme");
-  expect(await page.evaluate(text("main"))).not.toMatch(/tenant|claimed now/i);
+  expect(await page.evaluate(text("main"))).not.toMatch(/tenant|claimed now|priorit|expire/i);
   const sent = await page.evaluate<string>("sent.join()");
   expect(sent).toContain("queue.groups");
   expect(sent).not.toContain("tenant");
   await open("?queue=plain&tenant=acme");
   await shows("main", "The queue has no tenants.");
+});
+
+test("a queue shows its priorities, its expiry and the keys of its items", async () => {
+  const name = "exports";
+  await turnOn(name);
+  await hf.call("queue.configure", { name, priorityLabel: "level", keepDeadMs: 600_000 });
+  await push(name, "acme", 2);
+  const labels = { customer: "acme", level: "high" };
+  const { id } = await hf.queue(name).push("report", { labels, dedupeKey: "doc-7" });
+  await open(`?queue=${name}`);
+  for (const part of ["Label: level", "expire after 10 min", "key doc-7", "high priority"])
+    await shows("main", part);
+  await open(`?queue=${name}&item=${id}`);
+  for (const part of ["Priority", "doc-7"]) await shows(".facts", part);
 });
 
 test("the table shows the longest wait first, and what holds each tenant back", async () => {

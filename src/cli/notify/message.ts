@@ -150,9 +150,9 @@ function endOf(first: Event, all: readonly Event[]): string {
   if (first.code === TOKEN_EXPIRES)
     return "Closed: the reported tokens have expired, were revoked or are no longer in use.";
   const subject = subjectOf(first);
-  // The warning becomes a notice after a day, even if the items are still dead.
+  // The warning also ends when the items expire, or when they have been dead for a day.
   if (first.code === DEAD_ITEMS)
-    return `Closed: ${subject} contains no items that died in the last 24 hours. Older dead items may remain.`;
+    return `Closed: ${subject} contains no items that died in the last 24 hours. Older dead items may remain, and items that expired or were deleted have not been processed.`;
   const problems = all.map(event => code(event.code)).join(" and ");
   switch (first.ending) {
     case "succeeded":

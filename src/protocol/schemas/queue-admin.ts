@@ -103,7 +103,9 @@ const counts = {
 const Level = record(
   {
     ...counts,
-    waitingMs: Type.Optional(count("The longest current wait of a ready or blocked item.")),
+    waitingMs: Type.Optional(
+      count("The longest current wait in this level, counted like the queue's `waitingMs`."),
+    ),
   },
   "The items of one priority.",
 );

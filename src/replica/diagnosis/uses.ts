@@ -7,6 +7,7 @@ import {
   type LockFacts,
   listQueueItems,
   lockFacts,
+  type ObservedState,
   type PastEntry,
   type ReadonlyState,
   type StateMachine,
@@ -20,6 +21,7 @@ import type { LastKeepAlive } from "../features/leases/lease-clock.js";
 import type { Moment, Sees } from "./findings/finding.js";
 import { ownerText, shownText, waitersText } from "./findings/words.js";
 import { isElection, waitOf } from "./locks/lock-findings.js";
+import { levelsText } from "./queues/priority-texts.js";
 import type { Workers } from "./survey.js";
 
 type Use = ResultOf<"diagnosis.explain">["uses"][number];
@@ -127,7 +129,7 @@ export function setUse(state: ReadonlyState, name: string): Use | null {
 }
 
 export function queueUse(
-  state: ReadonlyState,
+  state: ObservedState,
   moment: Moment,
   queue: WorkQueueView,
   workers?: Workers,
@@ -138,7 +140,10 @@ export function queueUse(
   const { ready, blocked, delayed, claimed, dead } = counts;
   const all = ready + blocked + delayed + claimed + dead;
   const isKnown =
-    (workers ?? expected ?? usual) !== undefined || settings.paused || tenantConfig !== null;
+    (workers ?? expected ?? usual) !== undefined ||
+    settings.keepDeadMs !== undefined ||
+    settings.paused ||
+    tenantConfig !== null;
   if (all === 0 && !isKnown) return null;
   const parts = Object.entries({ ready, claimed, blocked, delayed, dead }).filter(([, n]) => n > 0);
   const states = parts.map(([state, n]) => `${n} ${state}`).join(", ");
@@ -148,8 +153,13 @@ export function queueUse(
       ? ""
       : `; the longest wait${tenantConfig === null ? "" : " that no tenant's limit explains"} is ${formatDuration(moment.nowMs - waitingSinceMs)}`;
   const who = plural(workers?.size ?? 0, "worker");
-  const text = `The queue has ${who} and ${items}${oldest}.${retryText(state, moment, queue)}${attemptsText(moment, queue)}`;
+  const text = `The queue has ${who} and ${items}${oldest}.${levelsText(state, moment, queue.name)}${expiredText(state, queue)}${retryText(state, moment, queue)}${attemptsText(moment, queue)}`;
   return { kind: "queue", state: text, ...normOf(expected, usual) };
+}
+
+function expiredText(state: ReadonlyState, { name }: WorkQueueView): string {
+  const expired = state.workQueues.get(name)?.record.expired;
+  return expired === undefined ? "" : ` In total, ${plural(expired, "dead item")} expired.`;
 }
 
 /** Compares the workers if any has failed, so that one that fails more than the others stands out. */

@@ -6,7 +6,7 @@ import type { ReadonlyState } from "../replicated-state.js";
 import type { DeadItems } from "./death-order.js";
 import type { ClaimedResult } from "./declarations.js";
 import { type ItemState, itemKey, noItems, type QueueItem } from "./item.js";
-import { awaitsRetry } from "./observed/waits.js";
+import { awaitsRetry, earlier } from "./observed/waits.js";
 import type { QueuePause } from "./pause.js";
 import { PRIORITIES } from "./priorities.js";
 import { claimsInWindow, countClaims, limitedUntilMs } from "./rate.js";
@@ -106,8 +106,21 @@ export function deadItemsOf(
   return workQueues.deathOrder.ofQueue(queue.number, which === "blocking");
 }
 
-function readySinceMs({ observed, workQueues }: ObservedState, queue: WorkQueue): number | null {
-  const item = workQueues.item(queue, queue.nextId ?? 0);
+/** Considers the next item of every level, so that a new urgent item does not restart the time. */
+function readySinceMs(state: ObservedState, queue: WorkQueue): number | null {
+  if (queue.record.levels === undefined) return claimableSinceMs(state, queue, queue.nextId);
+  return PRIORITIES.map(priority => {
+    const next = queue.tenants === null ? queue : queue.tenants.next(priority);
+    return claimableSinceMs(state, queue, next?.order.level(priority)?.nextId(true));
+  }).reduce(earlier);
+}
+
+function claimableSinceMs(
+  { observed, workQueues }: ObservedState,
+  queue: WorkQueue,
+  id = 0,
+): number | null {
+  const item = workQueues.item(queue, id);
   if (item === undefined) return null;
   const tenant = queue.tenants?.of(item);
   return Math.max(item.sinceMs, tenant === undefined ? 0 : observed.ofTenant(tenant).changedMs);

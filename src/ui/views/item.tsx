@@ -49,6 +49,14 @@ function Facts({ name, item }: ItemProps) {
       <Fact label="Pushed">
         <Age ms={item.ageMs} /> ago
       </Fact>
+      {item.priority && <Fact label="Priority">{item.priority}</Fact>}
+      {item.dedupeKey !== undefined && (
+        <Fact label="Key">
+          <code>
+            <UserText text={item.dedupeKey} />
+          </code>
+        </Fact>
+      )}
       {group !== undefined && (
         <Fact label="Group">
           <GroupLink name={name} group={group} />

@@ -65,6 +65,14 @@ const ItemRow = ({
           group <GroupLink name={name} group={item.group} />
         </div>
       )}
+      {item.dedupeKey !== undefined && (
+        <div class="soft">
+          key{" "}
+          <code>
+            <UserText text={item.dedupeKey} />
+          </code>
+        </div>
+      )}
       {Object.entries(item.labels ?? {}).map(([label, text]) => (
         <div key={label} class="soft">
           <code>
@@ -86,6 +94,7 @@ const ItemRow = ({
           , due in <Rest ms={item.dueInMs} />
         </>
       )}
+      {item.priority && <div class="soft">{item.priority} priority</div>}
       {item.owner !== undefined && (
         <div class="soft">
           <Owner owner={item.owner} />

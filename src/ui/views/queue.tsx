@@ -28,6 +28,7 @@ const hasTenants = (queue: Queue | null): boolean =>
 
 function Amounts({ queue }: { readonly queue: Queue }) {
   const total = PARTS.reduce((sum, [part]) => sum + queue[part], 0);
+  const { keepDeadMs } = queue.settings;
   let before = 0;
   return (
     <>
@@ -59,6 +60,12 @@ function Amounts({ queue }: { readonly queue: Queue }) {
           {formatDuration(queue.settings.rateWindowMs ?? 0)} used.
         </p>
       )}
+      {(keepDeadMs ?? queue.expired) !== undefined && (
+        <p class="soft">
+          {keepDeadMs && `Dead items expire after ${formatDuration(keepDeadMs)}. `}
+          {countText(queue.expired ?? 0, "dead item")} expired.
+        </p>
+      )}
       <p class="soft">
         {countText(queue.workerCount ?? 0, "worker")}
         {(queue.workers ?? []).length > 0 && (
@@ -75,6 +82,54 @@ function Amounts({ queue }: { readonly queue: Queue }) {
     </>
   );
 }
+
+const Levels = ({
+  levels,
+  label,
+}: {
+  readonly levels: NonNullable<Queue["priorities"]>;
+  readonly label: string | undefined;
+}) => (
+  <Card title="Priorities">
+    <p class="soft">
+      {label === undefined ? (
+        "Priorities are turned off."
+      ) : (
+        <>
+          Label: <code>{label}</code>
+        </>
+      )}
+    </p>
+    <table>
+      <thead>
+        <tr>
+          <th>Priority</th>
+          {PARTS.map(([part, title]) => (
+            <th key={part} class="n">
+              {title.replace(/./, first => first.toUpperCase())}
+            </th>
+          ))}
+          <th class="n">Longest wait</th>
+        </tr>
+      </thead>
+      <tbody>
+        {Object.entries(levels).map(([priority, level]) => (
+          <tr key={priority}>
+            <td data-label="">{priority}</td>
+            {PARTS.map(([part, title]) => (
+              <td key={part} class="n" data-label={title}>
+                {numberText(level[part])}
+              </td>
+            ))}
+            <td class="n" data-label="Longest wait">
+              {level.waitingMs !== undefined && <Age ms={level.waitingMs} />}
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  </Card>
+);
 
 const QueueBody = ({ queue }: { readonly queue: Queue }) => {
   const { dead, delayed } = queue;
@@ -98,6 +153,9 @@ const QueueBody = ({ queue }: { readonly queue: Queue }) => {
       >
         <Amounts queue={queue} />
       </Card>
+      {queue.priorities && (
+        <Levels levels={queue.priorities} label={queue.settings.priorityLabel} />
+      )}
       {hasTenants(queue) && <Tenants name={name} settings={queue.tenantSettings} />}
       {queue.recentWorkers !== undefined && <RecentWorkers workers={queue.recentWorkers} />}
       <Groups name={name} />

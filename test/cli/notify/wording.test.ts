@@ -81,3 +81,20 @@ test("dead items are not called resolved, because their warning also ends with a
     expect.stringMatching(/^Closed: queue `mail` .*Older dead items may remain/),
   ]);
 });
+
+test("a dead item is reported before its earliest expiry, which is not called resolved", async () => {
+  const { rig, operator } = await begin();
+  await rig.until(operator.call("queue.configure", { name: "mail", keepDeadMs: 10 * MINUTE }));
+  const queue = operator.queue("mail");
+  await rig.until(queue.push("welcome"));
+  for (const item of await rig.until(queue.claim({ limit: 1 })))
+    await rig.until(item.nack({ outcome: "dead", error: "no such address" }));
+
+  await rig.advance(MINUTE, () => rig.received.length > 0);
+  expect(rig.received[0]?.text).toMatch(/next item expires in (9|10) min.*no such address/s);
+
+  await rig.advance(16 * MINUTE, () => rig.received.length > 1);
+  expect(rig.received[1]?.text).toMatch(/^Closed: .* expired .* have not been processed/);
+  const { uses } = await rig.until(operator.call("diagnosis.explain", { name: "mail" }));
+  expect(uses[0]?.state).toContain("1 dead item expired");
+});

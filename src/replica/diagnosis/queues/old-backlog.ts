@@ -4,6 +4,7 @@ import {
   type Affected,
   countLateItems,
   expectationOf,
+  lagSinceMs,
   type ObservedState,
   type Retries,
   retriesOf,
@@ -14,6 +15,7 @@ import {
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { groupsText, waiting } from "../findings/words.js";
+import { groupOrderAdvice, levelsText } from "./priority-texts.js";
 import { claimsText, distinct, outcomesOf, quoted, setbackAdvice } from "./tenant-claims.js";
 import { asNewest, withTenants } from "./tenant-findings.js";
 
@@ -28,12 +30,12 @@ interface Waits {
 
 function waitsOf(
   state: ObservedState,
-  { name, counts, waitingSinceMs }: WorkQueueView,
+  { name, counts }: WorkQueueView,
   tenants: TenantSummary | null,
 ): Waits {
   if (tenants === null)
     return {
-      waitingSinceMs,
+      waitingSinceMs: lagSinceMs(state, name),
       retryingSinceMs: retryingSinceMs(state, name),
       ready: counts.ready,
       waitingCount: counts.ready + counts.blocked,
@@ -93,6 +95,7 @@ export function oldBacklog(
   const advice = setback
     ? [setback]
     : [...(isSlow ? [slowAdvice(moment, queue, tenants)] : []), ...retryAdvice(retries, isSlow)];
+  advice.unshift(...groupOrderAdvice(state, moment, name, declaredMs));
   if (isSlow && queue.tenantConfig?.isOn && tenants?.late.worst?.name === "")
     advice.unshift(`First check that every producer sets the label "${queue.tenantConfig.label}".`);
   if (isRetried && retries.returned > 0)
@@ -106,7 +109,8 @@ export function oldBacklog(
     ...(isSlow
       ? stated(
           "The queue is processed too slowly.",
-          `${overdue}${total}${groupsText(groupCount)} ${retriesText(retries)}`.trimEnd() + whose,
+          `${overdue}${total}${groupsText(groupCount)}${levelsText(state, moment, name)} ${retriesText(retries)}`.trimEnd() +
+            whose,
         )
       : stated(retriesText(retries), overdue + whose)),
     sinceMs: longestMs - declaredMs,

@@ -6,6 +6,7 @@ import {
   deadItemsOf,
   expectationOf,
   filledAtMs,
+  lagSinceMs,
   type ObservedState,
   type QueueItem,
   type TenantSummary,
@@ -50,7 +51,7 @@ export function queueFindings(
       : blocking && blockedGroups(state, moment, queue, blocking);
   const found: (Finding | null)[] = [
     queue.settings.paused
-      ? withTenants(pausedQueue(state, moment, queue), tenants?.waiting.tenants)
+      ? withTenants(pausedQueue(state, moment, queue, tenants), tenants?.waiting.tenants)
       : null,
     fullQueue(state, moment, queue, tenants),
     blocked && withTenants(blocked, tenants?.blocked),
@@ -95,7 +96,12 @@ function fullQueue(
   };
 }
 
-function pausedQueue(state: ObservedState, moment: Moment, queue: WorkQueueView): Finding {
+function pausedQueue(
+  state: ObservedState,
+  moment: Moment,
+  queue: WorkQueueView,
+  tenants: TenantSummary | null,
+): Finding {
   const { counts, waitingSinceMs } = queue;
   const { atMs = 0, by = "", why = "" } = queue.pause ?? {};
   const sinceMs = atMs > 0 ? Math.max(0, moment.nowMs - atMs) : null;
@@ -105,8 +111,10 @@ function pausedQueue(state: ObservedState, moment: Moment, queue: WorkQueueView)
   const reason = why === "" ? "" : `: "${shownText(moment.bytes, why)}"`;
   const oldestMs = waitingSinceMs === null ? 0 : moment.nowMs - waitingSinceMs;
   const declaredMs = expectationOf(state, "queue", queue.name)?.waitMs ?? 0;
+  const lagMs =
+    moment.nowMs - (tenants?.lagSinceMs ?? lagSinceMs(state, queue.name) ?? moment.nowMs);
   const isLate =
-    declaredMs > 0 ? oldestMs > declaredMs : Math.min(oldestMs, sinceMs ?? oldestMs) >= BRIEF_MS;
+    declaredMs > 0 ? lagMs > declaredMs : Math.min(oldestMs, sinceMs ?? oldestMs) >= BRIEF_MS;
   const oldest =
     items === 0
       ? "No items are waiting."
@@ -193,6 +201,13 @@ function blockedGroups(
   };
 }
 
+function expiryText({ nowMs }: Moment, { settings }: WorkQueueView, { first }: DeadItems): string {
+  const { keepDeadMs } = settings;
+  if (keepDeadMs === undefined) return "";
+  const left = formatDuration(Math.max(0, first.sinceMs + keepDeadMs - nowMs));
+  return `The queue deletes dead items after ${formatDuration(keepDeadMs)}, and the next item expires in ${left}. `;
+}
+
 function deadItems(
   state: ObservedState,
   moment: Moment,
@@ -208,7 +223,10 @@ function deadItems(
     ...subject(queue),
     code: "dead-items",
     severity: recent > 0 ? "warning" : "notice",
-    ...stated(summary, spread + lately + lastDeathText(state, moment, dead)),
+    ...stated(
+      summary,
+      spread + lately + expiryText(moment, queue, dead) + lastDeathText(state, moment, dead),
+    ),
     waitingCount: 0,
     // Old items that are kept on purpose must not make new failures look small.
     affectedCount: recent,

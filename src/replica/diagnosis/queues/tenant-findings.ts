@@ -6,6 +6,7 @@ import { formatDuration, plural } from "holdfast-protocol";
 import {
   type Affected,
   expectationOf,
+  lowAdvancedMs,
   type NamedTenant,
   type ObservedState,
   summarizeTenants,
@@ -46,6 +47,7 @@ export function tenantsOf(
   return summarizeTenants(state, name, {
     nowMs,
     lateBeforeMs: nowMs - lateMs,
+    lowAdvancedMs: lowAdvancedMs(state, name),
     recentAfterMs: nowMs - RECENT_DEATH_MS,
     pausedBeforeMs: nowMs - (declaredMs || BRIEF_MS),
     overdueMs(tenant) {

@@ -2,6 +2,7 @@
 import { formatDuration, plural } from "holdfast-protocol";
 import {
   expectationOf,
+  lagSinceMs,
   lastWorkedMs,
   type ObservedState,
   type QueueItem,
@@ -84,7 +85,8 @@ function withoutWorker(
   const waitedMs = moment.nowMs - (queue.waitingSinceMs ?? readySinceMs);
   const waitingCount = waitingForWorkers(queue, tenants);
   const declaredMs = expectationOf(state, "queue", name)?.waitMs ?? 0;
-  if (sinceMs < NO_WORKER_NOTICE_MS || (declaredMs > 0 && waitedMs <= declaredMs)) return null;
+  const lagMs = moment.nowMs - (lagSinceMs(state, name) ?? readySinceMs);
+  if (sinceMs < NO_WORKER_NOTICE_MS || (declaredMs > 0 && lagMs <= declaredMs)) return null;
   // Items regularly wait for long in a queue that a scheduled job drains.
   const usualMs = usualOf(state, "wait", name)?.usualMs ?? 0;
   const isLate = sinceMs >= Math.max(NO_WORKER_WARNING_MS, 1.5 * usualMs);

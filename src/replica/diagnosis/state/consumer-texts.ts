@@ -65,7 +65,7 @@ const TEXTS: { readonly [Kind in ConsumerKind]: Texts } = {
     noun: "queue",
     part: "the dedupe keys of ",
     advice: (moment, name) =>
-      `Push with a shorter dedupeMs. If duplicates of earlier pushes are acceptable, delete the keys with ${quotedCommand(moment, "queue", "drop-keys", name)}.`,
+      `Push with a shorter dedupeMs. If duplicates of earlier pushes are acceptable, delete the keys with ${quotedCommand(moment, "queue", "drop-keys", name)}. Existing items can then no longer be found, cancelled or replaced by key.`,
   },
   "rated-tenants": {
     noun: "queue",

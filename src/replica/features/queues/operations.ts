@@ -9,6 +9,7 @@ import {
   deadItemsOf,
   expectationOf,
   type HoldDeadline,
+  lagSinceMs,
   listWorkQueues,
   muteOf,
   NEED,
@@ -266,7 +267,7 @@ function viewOf(
   const blocking = deadItemsOf(core.machine.state, name, "blocking");
   const rate = viewRate(core.machine.state, name, core.clusterNowMs());
   const expired = core.machine.state.workQueues.get(name)?.record.expired;
-  const priorities = viewPriorities(core.machine.state, name) ?? undefined;
+  const priorities = viewPriorities(core.machine.state, name, core.clusterNowMs()) ?? undefined;
   const dedupeKeys = countDedupeKeys(core.machine.state, name);
   return {
     name,
@@ -319,7 +320,8 @@ export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
     (expectationOf(state, "queue", name)?.waitMs ?? 0) > 0 ||
     WAIT_CODES.some(code => muteOf(state, { subject: "queue", name, code }, wallMs) !== undefined);
   return listWorkQueues(state, "", "", MEASURED_QUEUES).queues.map(queue => ({
-    ...viewOf(core, queue),
+    // Alerts use this wait, so a low backlog that advances must not raise it.
+    ...viewOf(core, { ...queue, waitingSinceMs: lagSinceMs(state, queue.name) }),
     isWaitAccepted: isWaitAccepted(queue.name),
   }));
 }

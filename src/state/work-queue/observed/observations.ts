@@ -3,31 +3,45 @@
  * differ between nodes and belongs to no log entry format. Commands see only `QueueObserver`.
  */
 import { DeadlineHeap } from "../../../base/deadline-heap.js";
-import { type ItemState, noItems, type QueueItem, stateOf } from "../item.js";
+import { type QueueItem, stateOf } from "../item.js";
 import type { QueueObserver } from "../observer.js";
+import { type Priority, priorityOf } from "../priorities.js";
 import { limitedUntilMs } from "../rate.js";
 import { type Hold, SHARED, type Tenant } from "../tenants/tenant.js";
 import type { WorkQueue } from "../work-queue.js";
 import { GroupDeaths } from "./deaths.js";
+import { advancedMs, byLevel, type LevelWaits, longestSinceMs, QueueLevels } from "./levels.js";
 import { ObservedTenant } from "./observed-tenant.js";
 import { RetryCounts } from "./retry-counts.js";
-import { awaitsRetry, RetryWaits, Waits, waitingSinceMs } from "./waits.js";
+import {
+  awaitsRetry,
+  earlier,
+  RetryWaits,
+  sumOf,
+  type WaitCount,
+  Waits,
+  waitingSinceMs,
+} from "./waits.js";
 
 class ObservedQueue {
   /** The cluster time at which an attempt last ended, or 0. */
   lastWorkedMs = 0;
-  /** The numbers of high and low items. Null until the queue has had such an item. */
-  levels: Record<"high" | "low", Record<ItemState, number>> | null = null;
+  /** Null until the queue has had a high or low item. */
+  levels: QueueLevels | null = null;
   /** For each tenant that waits for its rate limit, the end of that wait. */
   throttledTenants: DeadlineHeap<number> | null = null;
-  /** For each tenant that waits although it is not held back, the start of that wait. */
+  /** For each tenant whose normal items wait although it is not held back, the wait's start. */
   waitingTenants: DeadlineHeap<number> | null = null;
 }
 
+/** Returns the start of the part of a wait during which the tenant was not held back. */
+const unexplained = (sinceMs: number | null, freeSinceMs: number | null): number | null =>
+  sinceMs === null || freeSinceMs === null ? null : Math.max(sinceMs, freeSinceMs);
+
 export class QueueObservations implements QueueObserver {
   readonly deaths = new GroupDeaths();
-  /** Both indexes of waits use the number of an item's tenant, or else that of its queue. */
-  readonly waits = new Waits();
+  /** All indexes of waits use the number of an item's tenant, or else that of its queue. */
+  readonly waits = { high: new Waits(), normal: new Waits(), low: new Waits() };
   readonly retryWaits = new RetryWaits();
   readonly retryCounts = new RetryCounts();
   readonly #nowMs: () => number;
@@ -48,25 +62,57 @@ export class QueueObservations implements QueueObserver {
 
   /** The start of the longest wait that no tenant's own limit explains, or null. */
   waitingSinceMs(queue: WorkQueue): number | null {
-    if (queue.tenants === null) return this.waits.earliestMs(queue.number);
-    const { waitingTenants } = this.ofQueue(queue);
-    return waitingTenants?.size ? waitingTenants.nextDeadline() : null;
+    return this.ofQueue(queue).levels === null
+      ? this.#levelSinceMs(queue, "normal")
+      : longestSinceMs(this.levelWaits(queue));
+  }
+
+  /** Like `waitingSinceMs`, for each level. */
+  levelWaits(queue: WorkQueue): LevelWaits {
+    return byLevel(priority => this.#levelSinceMs(queue, priority));
+  }
+
+  #levelSinceMs(queue: WorkQueue, priority: Priority): number | null {
+    if (queue.tenants === null) return this.waits[priority].earliestMs(queue.number);
+    const { levels, waitingTenants } = this.ofQueue(queue);
+    const tenants = priority === "normal" ? waitingTenants : levels?.waitingTenants[priority];
+    return tenants?.size ? tenants.nextDeadline() : null;
+  }
+
+  /** The time at which the queue's low backlog last advanced, or 0. */
+  lowAdvancedMs(queue: WorkQueue): number {
+    return this.ofQueue(queue).levels?.lowAdvancedMs ?? 0;
+  }
+
+  /** Counts the items of a queue or tenant whose lag or wait for retries began before a time. */
+  countLate(owner: number, beforeMs: number, lowAdvancedMs: number): WaitCount {
+    const { high, normal, low } = this.waits;
+    const indexes = [high, normal, this.retryWaits, ...(lowAdvancedMs < beforeMs ? [low] : [])];
+    return sumOf(indexes.map(index => index.countBefore(owner, beforeMs)));
   }
 
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
-    const owner = (item ?? prev)?.tenant ?? queue.number;
-    this.waits.put(owner, prev, item);
+    const { tenant: owner = queue.number, priority } = (item ?? prev) as QueueItem;
+    this.waits[priority ?? "normal"].put(owner, prev, item);
     this.retryWaits.put(owner, prev, item);
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
     if (item?.dead) this.deaths.add(item);
 
-    const priority = (item ?? prev)?.priority;
     if (priority === undefined) return;
     const seen = this.ofQueue(queue);
-    seen.levels ??= { high: noItems(), low: noItems() };
-    if (prev !== null) seen.levels[priority][stateOf(prev)]--;
-    if (item !== null) seen.levels[priority][stateOf(item)]++;
+    seen.levels ??= new QueueLevels();
+    if (prev !== null) seen.levels.counts[priority][stateOf(prev)]--;
+    if (item !== null) seen.levels.counts[priority][stateOf(item)]++;
+    if (priority === "low") this.#noteAdvance(seen.levels, prev, item);
+  }
+
+  #noteAdvance(
+    levels: { lowAdvancedMs: number },
+    prev: QueueItem | null,
+    item: QueueItem | null,
+  ): void {
+    levels.lowAdvancedMs = Math.max(levels.lowAdvancedMs, advancedMs(prev, item, this.#nowMs()));
   }
 
   attemptEnded(queue: WorkQueue): void {
@@ -80,25 +126,44 @@ export class QueueObservations implements QueueObserver {
     if (name !== SHARED) return;
 
     // The shared tenant takes over the queue's backlog.
-    seen.waitingSinceMs = this.waits.earliestMs(number);
+    const waits = byLevel(priority => this.waits[priority].earliestMs(number));
+    if ((waits.high ?? waits.low) !== null) seen.levels = { ...waits, lowAdvancedMs: 0 };
+    seen.waitingSinceMs = longestSinceMs(waits);
     seen.retryingSinceMs = this.retryWaits.earliestMs(number);
   }
 
   tenantItemChanged(tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
-    const { counts, record } = tenant;
     const seen = this.ofTenant(tenant);
     seen.itemChanged(tenant, prev, item);
 
-    // The index is searched only if the longest wait may have ended.
-    const longestMs = seen.waitingSinceMs;
-    const sinceMs = waitingSinceMs(item);
-    if (counts.ready + counts.blocked === 0) seen.waitingSinceMs = null;
-    else if (longestMs !== null && waitingSinceMs(prev) === longestMs)
-      seen.waitingSinceMs = this.waits.earliestMs(record.number);
-    else if (sinceMs !== null) seen.waitingSinceMs = Math.min(sinceMs, longestMs ?? sinceMs);
+    const priority = priorityOf((item ?? prev) as QueueItem);
+    if (priority !== "normal")
+      seen.levels ??= { high: null, normal: seen.waitingSinceMs, low: null, lowAdvancedMs: 0 };
+    const { levels } = seen;
+    if (levels === undefined)
+      seen.waitingSinceMs = this.#longestAfter(tenant, seen.waitingSinceMs, prev, item);
+    else {
+      levels[priority] = this.#longestAfter(tenant, levels[priority], prev, item);
+      seen.waitingSinceMs = longestSinceMs(levels);
+      if (priority === "low") this.#noteAdvance(levels, prev, item);
+    }
 
     if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
-      seen.retryingSinceMs = this.retryWaits.earliestMs(record.number);
+      seen.retryingSinceMs = this.retryWaits.earliestMs(tenant.record.number);
+  }
+
+  /** Returns the start of the tenant's longest wait in the level of the changed item. */
+  #longestAfter(
+    { counts, record }: Tenant,
+    longestMs: number | null,
+    prev: QueueItem | null,
+    item: QueueItem | null,
+  ): number | null {
+    if (counts.ready + counts.blocked === 0) return null;
+    // The index is searched only if the longest wait may have ended.
+    return prev !== null && longestMs !== null && waitingSinceMs(prev) === longestMs
+      ? this.waits[priorityOf(prev)].earliestMs(record.number)
+      : earlier(longestMs, waitingSinceMs(item));
   }
 
   tenantUpdated(queue: WorkQueue, tenant: Tenant, heldBy: Hold | null, claimable: number): void {
@@ -107,15 +172,20 @@ export class QueueObservations implements QueueObserver {
     seen.updated(tenant, heldBy, claimable > 0, nowMs);
 
     const throttledUntilMs = tenant.heldBy === "rateLimit" ? limitedUntilMs(tenant) : null;
-    const unexplainedSinceMs =
-      tenant.heldBy === null && seen.waitingSinceMs !== null
-        ? Math.max(seen.waitingSinceMs, seen.limitedUntilMs(tenant, nowMs))
-        : null;
+    const freeSinceMs = tenant.heldBy === null ? seen.limitedUntilMs(tenant, nowMs) : null;
+    const { number } = tenant.record;
+    const { levels } = seen;
+    const normalMs = levels === undefined ? seen.waitingSinceMs : levels.normal;
 
     const ofQueue = this.ofQueue(queue);
     ofQueue.throttledTenants ??= new DeadlineHeap();
     ofQueue.waitingTenants ??= new DeadlineHeap();
-    ofQueue.throttledTenants.setOrDelete(tenant.record.number, throttledUntilMs);
-    ofQueue.waitingTenants.setOrDelete(tenant.record.number, unexplainedSinceMs);
+    ofQueue.throttledTenants.setOrDelete(number, throttledUntilMs);
+    ofQueue.waitingTenants.setOrDelete(number, unexplained(normalMs, freeSinceMs));
+    if (ofQueue.levels === null) return;
+
+    const { high, low } = ofQueue.levels.waitingTenants;
+    high.setOrDelete(number, unexplained(levels?.high ?? null, freeSinceMs));
+    low.setOrDelete(number, unexplained(levels?.low ?? null, freeSinceMs));
   }
 }

@@ -1,12 +1,15 @@
 /** What one node has seen of a tenant: how long its items wait, and which limit explains that. */
 import type { QueueItem } from "../item.js";
 import type { Hold, Tenant } from "../tenants/tenant.js";
+import { lagStartMs, type TenantLevels } from "./levels.js";
 
 export class ObservedTenant {
   /** The number of dead items that block their groups. */
   blocking = 0;
   /** The start of the longest wait of a ready or blocked item. */
   waitingSinceMs: number | null = null;
+  /** Added with the first high or low item, so that other tenants need no room for the field. */
+  declare levels?: TenantLevels;
   /** The start of the longest wait for retries. */
   retryingSinceMs: number | null = null;
   /** The latest end of a delay among the `delaying` items. */
@@ -26,6 +29,11 @@ export class ObservedTenant {
 
   constructor(nowMs: number) {
     this.changedMs = nowMs;
+  }
+
+  /** The start of the lag. By default, only the tenant's own low items count as an advance. */
+  lagSinceMs(lowAdvancedMs = this.levels?.lowAdvancedMs ?? 0): number | null {
+    return this.levels === undefined ? this.waitingSinceMs : lagStartMs(this.levels, lowAdvancedMs);
   }
 
   itemChanged({ delaying }: Tenant, prev: QueueItem | null, item: QueueItem | null): void {

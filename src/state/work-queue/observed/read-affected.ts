@@ -13,9 +13,7 @@ export function countLateItems(
 ): WaitCount {
   const queue = workQueues.get(name);
   if (queue === undefined) return { count: 0, isExact: true };
-  const waiting = observed.waits.countBefore(queue.number, beforeMs);
-  const retried = observed.retryWaits.countBefore(queue.number, beforeMs);
-  return { count: waiting.count + retried.count, isExact: waiting.isExact && retried.isExact };
+  return observed.countLate(queue.number, beforeMs, observed.lowAdvancedMs(queue));
 }
 
 export function retriesOf(

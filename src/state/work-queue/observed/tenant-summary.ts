@@ -75,6 +75,8 @@ export interface SummaryCriteria {
   readonly nowMs: number;
   /** A wait that began before this time is too long. */
   readonly lateBeforeMs: number;
+  /** The time at which the queue last completed a low item, or 0. */
+  readonly lowAdvancedMs: number;
   /** A death after this time is recent. */
   readonly recentAfterMs: number;
   /** A pause that has held items back since this time is too long. */
@@ -90,6 +92,8 @@ export interface SummaryCriteria {
 const emptySummary = (criteria: SummaryCriteria) => ({
   /** Tenants with ready or blocked items. */
   waiting: new Affected(criteria),
+  /** The start of the longest lag, including the time under a limit. */
+  lagSinceMs: criteria.nowMs,
   /** The part of `waiting` that is neither paused nor held back by a delay or a rate. */
   served: new Affected(criteria),
   /** Tenants that have waited too long because of their own rate or `maxClaimed`. */
@@ -203,10 +207,12 @@ function addWaits(
   tenant: Tenant,
   criteria: SummaryCriteria,
 ): void {
-  const { nowMs, lateBeforeMs, pausedBeforeMs } = criteria;
+  const { nowMs, lateBeforeMs, pausedBeforeMs, lowAdvancedMs } = criteria;
   const { heldBy, record } = tenant;
   const seen = observed.ofTenant(tenant);
   const waitingMs = seen.waitingSinceMs ?? nowMs;
+  const lagMs = seen.lagSinceMs(lowAdvancedMs) ?? nowMs;
+  summary.lagSinceMs = Math.min(summary.lagSinceMs, lagMs);
   if (seen.waitingSinceMs !== null) {
     summary.waiting.add(tenant, waitingMs);
     if (heldBy === null || heldBy === "maxClaimed") summary.served.add(tenant, waitingMs);
@@ -218,11 +224,13 @@ function addWaits(
     return;
   }
   const retryingMs = seen.retryingSinceMs ?? nowMs;
-  const sinceMs = Math.min(waitingMs, retryingMs);
+  // The low items of other tenants excuse the wait for a turn, but not the wait for a limit.
+  const ownLagMs = seen.lagSinceMs() ?? nowMs;
+  const sinceMs = Math.min(ownLagMs, retryingMs);
   if (sinceMs >= lateBeforeMs) return;
   const limit = limitOf(tenant, seen, criteria);
   const limitedMs = seen.limitedUntilMs(tenant, nowMs);
-  const slowMs = Math.max(waitingMs, limitedMs);
+  const slowMs = Math.max(lagMs, limitedMs);
   // A rate or `maxClaimed` does not explain why an item keeps failing.
   const retriedMs = limit === "returned" ? Math.max(retryingMs, limitedMs) : retryingMs;
   if (slowMs < lateBeforeMs) summary.slow.add(tenant, slowMs);
@@ -237,17 +245,13 @@ function addWaits(
   }
   // Late retries come and go during an outage, and must not resolve the finding about the limit.
   if (isHeld && isStalled(tenant, criteria))
-    addLimited(summary, tenant, Math.max(waitingMs, seen.netWaitSinceMs), limit, criteria);
+    addLimited(summary, tenant, Math.max(ownLagMs, seen.netWaitSinceMs), limit, criteria);
   const { late, lateItems } = summary;
-  late.add(tenant, sinceMs, null, lateMs);
-  const counts =
+  late.add(tenant, Math.min(lagMs, retryingMs), null, lateMs);
+  const { count, isExact } =
     late.tenants > MAX_COUNTED_TENANTS
-      ? [{ count: 1, isExact: false }]
-      : [observed.waits, observed.retryWaits].map(all =>
-          all.countBefore(record.number, lateBeforeMs),
-        );
-  for (const { count, isExact } of counts) {
-    lateItems.count += count;
-    lateItems.isExact &&= isExact;
-  }
+      ? { count: 1, isExact: false }
+      : observed.countLate(record.number, lateBeforeMs, lowAdvancedMs);
+  lateItems.count += count;
+  lateItems.isExact &&= isExact;
 }

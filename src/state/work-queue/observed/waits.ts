@@ -14,6 +14,14 @@ export interface WaitCount {
   readonly isExact: boolean;
 }
 
+export const sumOf = (counts: readonly WaitCount[]): WaitCount => ({
+  count: counts.reduce((sum, { count }) => sum + count, 0),
+  isExact: counts.every(({ isExact }) => isExact),
+});
+
+export const earlier = (aMs: number | null, bMs: number | null): number | null =>
+  aMs === null || bMs === null ? (aMs ?? bMs) : Math.min(aMs, bMs);
+
 /** The number of items, by queue and by the start of their wait. */
 class WaitStarts {
   readonly #counts = new KeyMap<number>();
