@@ -10,6 +10,11 @@ export interface Part {
   readonly seconds: number;
   /** The other systems that the result must include. */
   readonly peers: readonly string[];
+  /**
+   * Set for a part that was added after the last full run, which measured this commit. Until the
+   * next full run, the part's section names its own commit and machine.
+   */
+  readonly addedAfter?: string;
 }
 
 export const PARTS = [
@@ -62,6 +67,14 @@ export const PARTS = [
     quick: ["--tenants=100", "--items=200", "--rounds=1"],
     seconds: 200,
     peers: ["bullmq", "redis"],
+  },
+  {
+    name: "keys-priorities",
+    options: [],
+    quick: ["--items=200", "--keys=100", "--replacements=1000", "--rounds=1"],
+    seconds: 150,
+    peers: ["bullmq", "redis"],
+    addedAfter: "b12e6391",
   },
   {
     name: "partitions",

@@ -3,6 +3,13 @@ import type { Failover } from "../failover.js";
 import type { Fleet } from "../fleet/main.js";
 import type { Idle } from "../idle.js";
 import type { Delays, Jobs } from "../jobs/timing.js";
+import type { KeysAndPriorities } from "../keys-priorities/main.js";
+import {
+  keyCostsTable,
+  memoryTable,
+  priorityRatesTable,
+  urgentTable,
+} from "../keys-priorities/tables.js";
 import { headRow, type Load, peersOf, rate, row } from "../load/figures.js";
 import { ratioByRound, ratioText } from "../load/ratio.js";
 import { median } from "../load/report.js";
@@ -230,6 +237,20 @@ function tenants({ rounds, fairness, throughput, throttled }: Required<Tenants>)
   ];
 }
 
+function keysAndPriorities(result: KeysAndPriorities): string[] {
+  return [
+    "Urgent items arrive while 100 tenants have a backlog. These times are virtual. " +
+      "The [benchmark README](../bench/README.md#keys-and-priorities) defines the workloads.",
+    urgentTable(result.urgent),
+    "Both systems get items of 101 bytes with three priorities. Each `ratio` is the median and " +
+      `range of ${result.rounds} paired rounds. ${UNDECIDED}`,
+    priorityRatesTable(result.throughput),
+    "The remaining tables show the state machine, without network or disk.",
+    keyCostsTable(result.keyCosts),
+    memoryTable(result.memory),
+  ];
+}
+
 function partitions({ rounds, trials }: Partitions): string[] {
   const inSeconds = (values: number[]): string =>
     `${range(values, ms => (ms / 1_000).toFixed(1))} s`;
@@ -360,6 +381,7 @@ export const SECTIONS: Readonly<Record<PartName, Section>> = {
   jobs: { heading: "Scheduled jobs", blocks: jobs },
   "queue-rates": { heading: "Work queues", blocks: workQueues },
   tenants: { heading: "Tenants", blocks: tenants },
+  "keys-priorities": { heading: "Queue keys and priorities", blocks: keysAndPriorities },
   partitions: { heading: "Partitions", blocks: partitions },
   "lock-queues": { heading: "Long lock queues", blocks: lockQueues },
   security: { heading: "Cost of TLS and access control", blocks: security },
