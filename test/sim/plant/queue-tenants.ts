@@ -117,7 +117,7 @@ const TURNS: readonly Bug[] = [
     find: "enterGroup(queue, item);",
     replace:
       "enterGroup(queue, item) || " +
-      "workQueues.item(queue, queue.groups.get(item.group).first)?.tenant !== item.tenant;",
+      "state.workQueues.item(queue, queue.groups.get(item.group).first)?.tenant !== item.tenant;",
     withinSeeds: 3,
     why: "items of one group are processed at the same time",
     by: /of its group had finished|of a group are blocked/,

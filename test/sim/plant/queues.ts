@@ -60,7 +60,7 @@ export const QUEUES: readonly Bug[] = [
   },
   {
     name: "the time of an item is turned into a delay",
-    file: `${STATE}/plan.js`,
+    file: `${STATE}/push.js`,
     find: "atMs: atMs > wallTimeMs ? atMs : 0,",
     replace: "atMs: 0, ...(atMs > wallTimeMs ? { dueMs: clusterTimeMs + atMs - wallTimeMs } : {}),",
     withinSeeds: 40,
