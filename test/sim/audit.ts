@@ -104,6 +104,8 @@ function effectOf(result: CommandResult): string | null {
       return result.grant.key;
     case "pushed":
       return `items ${result.ids.join(" ")}`;
+    case "itemCancelled":
+      return `item ${result.id} ${result.outcome}`;
     case "claimed":
       // A claim that found nothing may be repeated.
       return result.count === 0 ? null : `claim ${result.token}`;

@@ -144,6 +144,7 @@ export const FIXED_SCENARIOS = [
   "resentRunClaim",
   "damagedDisk",
   "divergence",
+  "expiry",
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 

@@ -3,6 +3,7 @@
  * when the first node delivers it as committed. Other nodes' logs and state hashes, responses and
  * watches are compared with it.
  */
+import { AssertionError } from "../../src/base/assert.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 import {
   type Change,
@@ -225,11 +226,25 @@ export class Truth implements MachineOutput, Conditions {
     this.#output.entryOver();
     this.#size.entryOver();
     this.#turns.look();
-    this.tenants.entryOver(this.machine.clusterTimeMs);
-    // Larger queues are checked less often, so that the cost of an entry stays constant.
-    const { state } = this.machine;
-    if (index % (1 + (state.workQueues.items.size >> 2)) === 0) checkQueueInvariants(state);
+    this.#checkQueues();
     this.claimTimes.sawTime(this.machine.wallTimeMs);
+  }
+
+  #checkQueues(): void {
+    const { state, clusterTimeMs } = this.machine;
+    const { workQueues } = state;
+    const queue = workQueues.get(TENANTS_QUEUE);
+    this.tenants.compare(clusterTimeMs, id => (queue && workQueues.item(queue, id)) !== undefined);
+    this.tenants.entryOver(clusterTimeMs);
+
+    // Larger queues are checked less often, so that the cost of an entry stays constant.
+    if (this.index % (1 + (workQueues.items.size >> 2)) !== 0) return;
+    try {
+      checkQueueInvariants(state);
+    } catch (error) {
+      if (!(error instanceof AssertionError)) throw error;
+      this.fail(`an invariant of queues does not hold at ${this.index}: ${error.message}`);
+    }
   }
 
   /** Running clients that consider this lock or grant held, and whose clocks are reliable. */
@@ -323,7 +338,8 @@ export class Truth implements MachineOutput, Conditions {
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#audit.leaseEnded();
     this.items.leaseEnded(lease.id);
-    this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
+    // A private lease is released with its last claim, before the model sees that command.
+    if (reason !== "released") this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
     // A lock below a directory ends with the directory's lease, whatever its own TTL.
     const { command } = this.#audit;
     const isNamed = command?.kind === "lease.expire" && command.leases.includes(lease.id);

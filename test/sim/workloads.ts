@@ -31,6 +31,7 @@ import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
+import { queueKeys } from "./queue-tenants/keyed-program.js";
 import { queueTenants } from "./queue-tenants/program.js";
 import { rateLimitedWorkers } from "./rate-limited-workers.js";
 import { readers } from "./readers.js";
@@ -123,6 +124,7 @@ const RARE = {
   fillers: { oneIn: 12, parts: times(2, "filler", fillers) },
   partitions: { oneIn: 8, parts: times(3, "shard", partitionWorkers) },
   queueTenants: { oneIn: 10, parts: times(3, "queue-tenants", queueTenants) },
+  keyedQueue: { oneIn: 10, parts: times(3, "queue-keys", queueKeys) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
 

@@ -8,6 +8,7 @@ import { type FixedScenario, PLAIN } from "../defaults.js";
 import type { Simulation } from "../verdict.js";
 import { catchUp } from "./catch-up.js";
 import { divergence } from "./divergence.js";
+import { expiry } from "./expiry.js";
 import { failedSnapshot } from "./failed-snapshot.js";
 import { fullState } from "./full-state.js";
 import { latentDamage } from "./latent-damage.js";
@@ -24,6 +25,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   resentItemClaim,
   resentRunClaim,
   divergence,
+  expiry,
 };
 
 /** By this time the cluster has a leader and writes the current entry format. */

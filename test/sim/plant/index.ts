@@ -17,6 +17,7 @@ import { MEMBERSHIP } from "./membership.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
 import { PROGRESS } from "./progress.js";
+import { QUEUE_KEY_BUGS } from "./queue-keys.js";
 import { QUEUE_TENANT_BUGS } from "./queue-tenants.js";
 import { QUEUES } from "./queues.js";
 import { RAFT } from "./raft.js";
@@ -43,6 +44,7 @@ export const BUGS: readonly Bug[] = [
   ...QUEUES,
   ...RETRY_TURN_BUGS,
   ...QUEUE_TENANT_BUGS,
+  ...QUEUE_KEY_BUGS,
   ...JOB_BUGS,
   ...JOB_OUTPUT_BUGS,
   ...JOB_REPORT_BUGS,

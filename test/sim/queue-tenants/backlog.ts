@@ -6,21 +6,40 @@ export const NAME = "shared-by-tenants";
 export const LABEL = "customer";
 /** The tenant of the items that were pushed without a label, or while tenants were turned off. */
 export const SHARED = "";
+export const LEVELS = ["high", "normal", "low"] as const;
+export type Level = (typeof LEVELS)[number];
+
+export const shown = (tenant: string): string => (tenant === SHARED ? "(shared)" : tenant);
 
 export interface Known {
   readonly id: number;
+  readonly value: string;
+  /** The dedupe key of the push, even if the item no longer holds it. */
+  readonly key: string;
+  readonly level: Level;
   readonly tenant: string;
   /** The value of the tenant label, even if the item belongs to the shared tenant. */
   readonly label: string;
   readonly group: string;
   state: "waiting" | "delayed" | "claimed" | "dead";
-  /** False while the push is delayed, and while the item is dead. */
+  /** False while the push is delayed, and while the item is dead without blocking its group. */
   hasPlace: boolean;
   dueMs: number;
+  diedMs: number;
   delaysTenant: boolean;
   attempts: number;
   token: number;
   lease: string;
+}
+
+interface Settings {
+  readonly maxAttempts: number;
+  readonly retryMs: number;
+  readonly retryMaxMs: number;
+  readonly maxClaimed: number;
+  readonly blockOnDead?: boolean;
+  readonly keepDeadMs?: number;
+  readonly priorityLabel?: string;
 }
 
 type Failure = Pick<CommandOf<"queue.nack">, "outcome" | "delayMs">;
@@ -30,7 +49,7 @@ export class Backlog {
   /** The items that have a place in a group, in the order in which they joined. */
   #line: Known[] = [];
   /** The documented defaults apply until the queue is configured. */
-  settings = { maxAttempts: 10, retryMs: 1_000, retryMaxMs: 600_000, maxClaimed: 0 };
+  settings: Settings = { maxAttempts: 10, retryMs: 1_000, retryMaxMs: 600_000, maxClaimed: 0 };
   nowMs = 0;
 
   get all(): Known[] {
@@ -49,6 +68,11 @@ export class Backlog {
     return this.all.filter(({ state }) => state === "claimed");
   }
 
+  /** The dead items that block their groups. */
+  get blocking(): Known[] {
+    return this.#line.filter(({ state }) => state === "dead");
+  }
+
   /** Returns the earlier item of the same group that must finish first, if there is any. */
   blockerOf(item: Known): Known | undefined {
     const first = this.#line.find(({ group }) => group === item.group);
@@ -65,16 +89,22 @@ export class Backlog {
     for (const item of due.sort((a, b) => a.dueMs - b.dueMs || a.id - b.id)) this.#offer(item);
   }
 
-  push(id: number, { group = "", delayMs = 0, labels }: PushedItem, hasTenants: boolean): Known {
+  push(id: number, pushed: PushedItem, hasTenants: boolean): Known {
+    const { value, group = "", dedupeKey: key = "", delayMs = 0, labels } = pushed;
+    const priority = labels?.[this.settings.priorityLabel ?? ""]?.toLowerCase();
     const label = labels?.[LABEL] ?? SHARED;
     const item: Known = {
       id,
+      value,
+      key,
+      level: LEVELS.find(level => level === priority) ?? "normal",
       tenant: hasTenants ? label : SHARED,
       label,
       group,
       state: "delayed",
       hasPlace: false,
       dueMs: this.nowMs + delayMs,
+      diedMs: 0,
       delaysTenant: false,
       attempts: 0,
       token: 0,
@@ -95,7 +125,8 @@ export class Backlog {
     if (isReturned) item.attempts -= 1;
     if (outcome === "dead" || (!isReturned && item.attempts >= maxAttempts)) {
       item.state = "dead";
-      this.#leaveGroup(item);
+      item.diedMs = this.nowMs;
+      if (!this.settings.blockOnDead) this.#leaveGroup(item);
       return;
     }
     const backoffMs = isReturned ? 0 : Math.min(retryMs * 2 ** (item.attempts - 1), retryMaxMs);

@@ -1,26 +1,35 @@
 /**
  * Checks the queue with tenants. The model follows the commands and events of the log, and reads
- * from the state only which items a claim has received.
+ * from the state only which items exist, and which of them a claim has received.
  *
  * - No claim or push exceeds a tenant's current limits, and no push is rejected within them.
- * - Between two claims of one tenant, every tenant that was eligible throughout receives a claim.
+ * - Levels and tenants take turns (`turns.ts`), and dedupe keys name their items (`keys.ts`).
+ * - An item vanishes only if it has been dead for `keepDeadMs`, and does not block its group.
  * - While a tenant is eligible, no claim is empty, and the waiting workers have been notified.
  * - A claim takes only the first item of a group, even if the group spans several tenants.
  *
  * A tenant is eligible if it has a ready item and none of its own limits can hold it back.
  */
-import type { Command, CommandResult, PushedItem, QueueItem } from "../../../src/state/index.js";
+import type {
+  Command,
+  CommandResult,
+  PushedItem,
+  PushedResult,
+  QueueItem,
+} from "../../../src/state/index.js";
 import { sometimes } from "../coverage.js";
 import type { Fail } from "../truth.js";
-import { Backlog, type Known, LABEL, NAME, SHARED } from "./backlog.js";
+import { Backlog, type Known, LABEL, NAME, shown } from "./backlog.js";
+import { Keys } from "./keys.js";
 import { Rules } from "./rules.js";
+import { type Offers, Turns } from "./turns.js";
 
 export interface Answer {
   readonly command: Command;
   readonly result: CommandResult;
   /** Whether the result may be the stored response to an earlier copy of the request. */
   readonly again: boolean;
-  readonly claimed: readonly Pick<QueueItem, "id" | "token" | "lease">[];
+  readonly claimed: readonly Pick<QueueItem, "id" | "value" | "token" | "lease">[];
 }
 
 /** Whether the command concerns the queue with tenants. */
@@ -30,14 +39,14 @@ export function isForTenants(command: Command | null): command is Command {
   return command !== null && "name" in command && command.name === NAME;
 }
 
-const shown = (tenant: string): string => (tenant === SHARED ? "(shared)" : tenant);
+const tenantsOf = (items: readonly Known[]): string[] => [...new Set(items.map(one => one.tenant))];
 
 export class TenantModel {
   readonly backlog = new Backlog();
   readonly rules = new Rules();
+  readonly keys: Keys;
+  readonly #turns: Turns;
   readonly #fail: Fail;
-  /** For each eligible tenant, the tenants that have received a claim while it has waited. */
-  readonly #passedBy = new Map<string, Set<string>>();
   /** The change in each tenant's number of items that the current command has caused. */
   readonly #growth = new Map<string, number>();
   #lastId = 0;
@@ -47,6 +56,12 @@ export class TenantModel {
 
   constructor(fail: Fail) {
     this.#fail = fail;
+    this.keys = new Keys(this.backlog, fail);
+    this.#turns = new Turns(fail);
+  }
+
+  get lastId(): number {
+    return this.#lastId;
   }
 
   /** The number of items that are neither done nor dead. */
@@ -61,9 +76,9 @@ export class TenantModel {
     for (const one of answer.claimed) if (one.token > this.#lastToken) this.#claimed(one);
     if (!answer.again) this.#executed(answer);
     this.#checkSizes();
-    this.#forgetIneligible();
-    if (!this.#hasFreeSlot || this.#ready.every(tenant => this.#holdOf(tenant) !== null))
-      this.#isAnnounced = false;
+    const offers = this.#offers;
+    this.#turns.look(offers, this.rules.isOn);
+    if (!this.#hasFreeSlot || offers.possible.length === 0) this.#isAnnounced = false;
   }
 
   leaseEnded(nowMs: number, lease: string): void {
@@ -94,10 +109,25 @@ export class TenantModel {
       this.#fail(`no worker was woken, although tenant ${shown(tenant)} is eligible`, "liveness");
   }
 
+  /** Checks for lost and expired items. `exists` looks an item up in the state. */
+  compare(nowMs: number, exists: (id: number) => boolean): void {
+    this.#advance(nowMs);
+    const { all, blocking, settings } = this.backlog;
+    for (const item of all.filter(({ id }) => !exists(id))) {
+      const { id, state, diedMs } = item;
+      if (state !== "dead") this.#fail(`item ${id} has vanished while it was ${state}`);
+      if (blocking.includes(item)) this.#fail(`item ${id} expired while it blocked its group`);
+      if (nowMs - diedMs < (settings.keepDeadMs ?? Number.POSITIVE_INFINITY))
+        this.#fail(`item ${id} expired early, ${nowMs - diedMs} ms after its death`);
+      this.#remove(item, "finished");
+    }
+  }
+
   #advance(nowMs: number): void {
     if (nowMs === this.backlog.nowMs) return;
     this.backlog.advance(nowMs);
     this.rules.advance(nowMs);
+    this.keys.advance(nowMs);
   }
 
   #executed({ command, result }: Answer): void {
@@ -106,12 +136,12 @@ export class TenantModel {
       if (command.kind === "queue.push" && "tenant" in result.details)
         this.#rejected(String(result.details.tenant), command.items);
     } else if (command.kind === "queue.push" && result.kind === "pushed") {
-      this.#pushed(command.items, result.ids);
+      this.#pushed(command.items, result);
     } else if (command.kind === "kv.txn" && result.kind === "txn") {
       command.success.forEach((step, at) => {
         const own = result.results[at];
-        if (step.op === "ack") this.#remove(this.#claimOf(step.token));
-        if (step.op === "push" && own?.kind === "pushed") this.#pushed(step.items, own.ids);
+        if (step.op === "ack") this.#remove(this.#claimOf(step.token), "finished");
+        if (step.op === "push" && own?.kind === "pushed") this.#pushed(step.items, own);
       });
     } else if (result.kind === "queueConfigured") {
       backlog.settings = result.settings;
@@ -122,18 +152,23 @@ export class TenantModel {
     } else if (command.kind === "queue.limitTenant") {
       rules.limit(command);
     } else {
-      this.#changedItems(command);
+      this.#changedItems(command, result);
     }
   }
 
-  #changedItems(command: Command): void {
-    const { backlog, rules } = this;
-    if (command.kind === "queue.ack") this.#remove(this.#claimOf(command.token));
+  #changedItems(command: Command, result: CommandResult): void {
+    const { backlog, keys, rules } = this;
+    if (command.kind === "queue.cancel" && result.kind === "itemCancelled") {
+      const cancelled = keys.checkCancel(command, result);
+      if (cancelled !== undefined) this.#remove(cancelled, "deleted");
+    }
+    if (command.kind === "queue.dropKeys") keys.dropAll();
+    if (command.kind === "queue.ack") this.#remove(this.#claimOf(command.token), "finished");
     if (command.kind === "queue.nack")
       backlog.fail(this.#claimOf(command.token), command, rules.returnDelaysTenant);
     if (command.kind !== "queue.purge" && command.kind !== "queue.requeue") return;
     for (const item of command.ids.flatMap(id => backlog.get(id) ?? [])) {
-      if (command.kind === "queue.purge") this.#remove(item);
+      if (command.kind === "queue.purge") this.#remove(item, "deleted");
       else backlog.requeue(item);
     }
   }
@@ -143,16 +178,25 @@ export class TenantModel {
     return item ?? this.#fail(`claim ${token} was settled after it had ended`);
   }
 
-  #pushed(items: readonly PushedItem[], ids: readonly number[]): void {
-    items.forEach((item, at) => {
-      const id = ids[at] ?? 0;
+  #pushed(items: readonly PushedItem[], { ids, duplicates }: PushedResult): void {
+    const { backlog, keys, rules } = this;
+    items.forEach((pushed, at) => {
+      const [id, isDuplicate] = [ids[at] ?? 0, duplicates.includes(at)];
+      keys.checkPush(pushed, isDuplicate ? id : undefined, rules.isOn);
+      if (isDuplicate) return;
       if (id <= this.#lastId) this.#fail(`item ${id} was pushed after item ${this.#lastId}`);
       this.#lastId = id;
-      this.#grow(this.backlog.push(id, item, this.rules.isOn), 1);
+
+      const replaced = keys.replacedBy(pushed);
+      if (replaced !== undefined) this.#remove(replaced, "deleted");
+      const item = backlog.push(id, pushed, rules.isOn);
+      keys.take(item, pushed);
+      this.#grow(item, 1);
     });
   }
 
-  #remove(item: Known): void {
+  #remove(item: Known, why: "finished" | "deleted"): void {
+    this.keys.note(item, why);
     this.backlog.remove(item);
     this.#grow(item, -1);
   }
@@ -172,45 +216,40 @@ export class TenantModel {
 
   #rejected(tenant: string, items: readonly PushedItem[]): void {
     const { maxItems } = this.rules.of(tenant);
-    const added = items.filter(({ labels }) => labels?.[LABEL] === tenant).length;
-    if (maxItems === 0 || this.backlog.of(tenant).length + added <= maxItems)
+    // An item of a batch can change the key of a later item, so only the first item is predicted.
+    const needsRoom = (item: PushedItem, at: number): boolean =>
+      at > 0 ||
+      (this.keys.originalOf(item) === undefined && this.keys.replacedBy(item)?.tenant !== tenant);
+    const added = items.filter(needsRoom).filter(({ labels }) => labels?.[LABEL] === tenant).length;
+    if (maxItems === 0 || added === 0 || this.backlog.of(tenant).length + added <= maxItems)
       this.#fail(`a push was rejected, although tenant ${tenant} has room`);
     sometimes("a full tenant rejected a push");
   }
 
-  #claimed({ id, token, lease }: Answer["claimed"][number]): void {
+  #claimed({ id, value, token, lease }: Answer["claimed"][number]): void {
     const { backlog } = this;
     const item = backlog.get(id);
     if (item?.state !== "waiting")
       this.#fail(`item ${id} was claimed, and is ${item?.state ?? "not in the queue"}`);
+    if (value !== item.value) this.#fail(`item ${id} was claimed with another value`);
     const blocker = backlog.blockerOf(item);
     if (blocker !== undefined)
       this.#fail(`item ${id} was claimed before item ${blocker.id} of its group had finished`);
     const hold = this.#holdOf(item.tenant);
     if (hold !== null) this.#fail(`item ${id} was claimed despite ${hold} of its tenant`);
     if (!this.#hasFreeSlot) this.#fail(`item ${id} was claimed despite maxClaimed of its queue`);
-    this.#takeTurn(item.tenant);
-    this.#cover(item);
+    const offers = this.#offers;
+    this.#turns.claimed(item, offers);
+    this.#cover(item, offers);
     this.#lastToken = token;
     backlog.claim(item, token, lease);
     this.rules.claimed(item.tenant);
-    this.#forgetIneligible();
+    this.keys.note(item, "claimed");
+    this.#turns.look(this.#offers, this.rules.isOn);
   }
 
-  #takeTurn(tenant: string): void {
-    this.#passedBy.delete(tenant);
-    for (const other of this.#eligible) {
-      if (other === tenant) continue;
-      const passedBy = this.#passedBy.get(other) ?? new Set();
-      if (passedBy.has(tenant))
-        this.#fail(`tenant ${shown(tenant)} had two turns while tenant ${shown(other)} waited`);
-      this.#passedBy.set(other, passedBy.add(tenant));
-      sometimes("a tenant waited for its turn");
-    }
-  }
-
-  #cover({ tenant, group }: Known): void {
-    for (const other of this.#ready) {
+  #cover({ tenant, group }: Known, { ready }: Offers): void {
+    for (const other of tenantsOf(ready)) {
       const hold = this.#holdOf(other);
       if (hold !== null) sometimes(`a claim skipped a tenant for ${hold}`);
     }
@@ -218,20 +257,16 @@ export class TenantModel {
     if (group !== "" && this.backlog.all.some(isShared)) sometimes("a group spanned tenants");
   }
 
-  #forgetIneligible(): void {
-    const eligible = this.#eligible;
-    for (const tenant of this.#passedBy.keys())
-      if (!eligible.includes(tenant)) this.#passedBy.delete(tenant);
-  }
-
-  /** The tenants that have a ready item. */
-  get #ready(): string[] {
+  get #offers(): Offers {
     const ready = this.backlog.all.filter(item => this.backlog.isReady(item));
-    return [...new Set(ready.map(({ tenant }) => tenant))];
+    const free = tenantsOf(ready).filter(tenant => this.#holdOf(tenant) === null);
+    const belowRate = free.filter(tenant => !this.rules.mayBeAtRate(tenant));
+    const of = (tenants: string[]) => ready.filter(({ tenant }) => tenants.includes(tenant));
+    return { ready, possible: of(free), eligible: of(belowRate) };
   }
 
   get #eligible(): string[] {
-    return this.#ready.filter(one => this.#holdOf(one) === null && !this.rules.mayBeAtRate(one));
+    return tenantsOf(this.#offers.eligible);
   }
 
   get #hasFreeSlot(): boolean {

@@ -33,17 +33,20 @@ export async function operate(host: Host): Promise<void> {
   } else if (dice < 12) {
     await client.call("queue.limittenant", { name, tenant, paused: true, why: "outage" });
   } else if (dice < 16) {
-    await resumeTenant(host);
+    await resume(host);
   } else {
     await repair(host, tenant, dice === 16 ? "queue.purge" : "queue.requeue");
   }
   host.count("tenant operation");
 }
 
-export async function resumeTenant(host: Host): Promise<void> {
+/** Resumes one paused tenant, and all groups that a dead item blocks. */
+export async function resume(host: Host): Promise<void> {
   const [tenant] = host.model().rules.paused;
   if (tenant !== undefined)
     await host.client.call("queue.limittenant", { name, tenant, paused: false });
+  const ids = host.model().backlog.blocking.map(({ id }) => id);
+  if (ids.length > 0) await host.client.call("queue.requeue", { name, ids });
 }
 
 function someLimits(random: SeededRandom) {

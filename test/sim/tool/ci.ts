@@ -32,6 +32,11 @@ const DISASTERS: readonly Task[] = [
   const tenants = at === 1 ? "on" : "off";
   return { seed: at + 1, overrides: { disaster: { ...parseDisaster(plan), tenants } } };
 });
+/** Few seeds draw the workload for keys and priorities together with an upgrade. */
+const KEYED: Task = {
+  seed: 1,
+  overrides: { workloads: Array(3).fill("queue-keys"), upgrade: "finalized" },
+};
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
@@ -51,6 +56,7 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   const tasks = [
     ...FLEETS,
     ...DISASTERS,
+    KEYED,
     ...FIXED_SCENARIOS.map(scenario => ({ seed: 1, overrides: { scenario } })),
     ...first.map(seed => ({ seed, twice: TWICE.includes(seed) })),
   ];

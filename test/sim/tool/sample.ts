@@ -25,6 +25,8 @@ const NAMES = [
   "upgrade: a leader forgets the format that it has opened",
   "turns: a retry keeps its old rank",
   "tenants: a claim does not advance the turn",
+  "keys: a replacement is dropped while the earlier item runs",
+  "priorities: the highest level always goes first",
   "silence: a client stops probing after one response",
   "progress: a write that only keeps its order takes a slot",
   "progress: waits and streams use up a connection's calls",
