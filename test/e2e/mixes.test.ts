@@ -9,7 +9,7 @@ import { runMix } from "./mixes/mix.js";
 import { DISTURBANCES, describePlan, LANGUAGES, PROGRAMS, planOf, SIZES } from "./mixes/plan.js";
 
 const CI_SEEDS = "1-8";
-const { MIX_SEEDS = CI_SEEDS, MIX_BUILD, MIX_PARALLEL = "2" } = process.env;
+const { MIX_SEEDS = CI_SEEDS, MIX_BUILD, MIX_BASIC, MIX_PARALLEL = "2" } = process.env;
 /** Longer than a mix needs to report a stall, even if every probe times out. */
 const TIMEOUT_MS = 30 * 60_000;
 
@@ -25,7 +25,7 @@ function seedsOf(text: string): number[] {
 }
 
 test("CI's seeds cover every program, language, size and disturbance", () => {
-  const plans = seedsOf(CI_SEEDS).map(planOf);
+  const plans = seedsOf(CI_SEEDS).map(seed => planOf(seed));
   const tasks = plans.flatMap(plan => plan.tasks);
   const kinds = plans.flatMap(plan => plan.rounds.flat().map(({ kind }) => kind));
   expect(new Set(tasks.map(task => task.program))).toEqual(new Set(Object.keys(PROGRAMS)));
@@ -48,9 +48,11 @@ describe("a random mix of programs", () => {
 
   describe.concurrent.each(seedsOf(MIX_SEEDS))("seed %i", { timeout: TIMEOUT_MS }, seed => {
     test("every task finishes its steps", async () => {
-      const plan = planOf(seed);
+      const plan = planOf(seed, Boolean(MIX_BASIC));
       const summary = await runMix(plan, build).catch((error: Error) => {
-        const variables = `${MIX_BUILD ? `MIX_BUILD=${MIX_BUILD} ` : ""}MIX_SEEDS=${seed}`;
+        const variables = Object.entries({ MIX_BUILD, MIX_BASIC, MIX_SEEDS: String(seed) })
+          .flatMap(([name, value]) => (value ? `${name}=${value}` : []))
+          .join(" ");
         const replay = `seed ${seed} failed; replay it with: ${variables} npm test -- mixes`;
         // The summary of `npm test` shortens an error's message, so the report is printed here.
         console.error(`${replay}\n${describePlan(plan)}\n${error.message}`);

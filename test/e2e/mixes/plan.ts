@@ -18,7 +18,10 @@ interface Program {
 
 const item = (id: number) => `item/${id}`;
 
-export const PROGRAMS: Readonly<Record<string, Program>> = {
+type Programs = Readonly<Record<string, Program>>;
+
+/** The programs that release 0.9.0 can run. */
+const BASIC: Programs = {
   lock: { languages: LANGUAGES },
   nested: { languages: NATIVE },
   impatient: { languages: ["typescript"] },
@@ -36,6 +39,14 @@ export const PROGRAMS: Readonly<Record<string, Program>> = {
   listing: { languages: ["typescript"] },
 };
 
+const NEWER: Programs = {
+  debounce: { languages: ["typescript", "python"], awaits: item },
+  reminders: { languages: ["typescript", "python"], awaits: item },
+  priorities: { languages: ["typescript", "python"], awaits: item },
+};
+
+export const PROGRAMS: Programs = { ...BASIC, ...NEWER };
+
 export const DISTURBANCES = ["reconnect", "restart", "crash", "leader-kill"] as const;
 
 /** The number of locks, groups, tenants or partitions among which a step chooses. */
@@ -44,6 +55,8 @@ export const KEYS = 3;
 export const SIZES = [10, 1_000, 20_000, 20_000, 80_000, 500_000];
 /** Limits a program's steps in a round, so that large values do not make a seed slow. */
 const BYTES_PER_ROUND = 2_000_000;
+/** A newer program writes up to two values in a step, so the largest size would slow CI down. */
+const MAX_NEWER_BYTES = 80_000;
 
 export interface Task {
   readonly program: string;
@@ -76,9 +89,9 @@ export const pick = <T>(random: SeededRandom, list: readonly T[]): T =>
 
 const times = <T>(count: number, make: () => T): T[] => Array.from({ length: count }, make);
 
-function tasksOf(random: SeededRandom, clients: readonly Language[]): Task[] {
+function tasksOf(random: SeededRandom, clients: readonly Language[], programs: Programs): Task[] {
   const percent = pick(random, [30, 50, 70]);
-  return Object.entries(PROGRAMS).flatMap(([program, { languages, isTimed }]) => {
+  return Object.entries(programs).flatMap(([program, { languages, isTimed }]) => {
     if (!random.chance(percent, 100)) return [];
     const able = clients.flatMap((language, at) => (languages.includes(language) ? [at] : []));
     const maxBytes = pick(random, SIZES);
@@ -89,7 +102,7 @@ function tasksOf(random: SeededRandom, clients: readonly Language[]): Task[] {
   });
 }
 
-export function planOf(seed: number): Plan {
+export function planOf(seed: number, onlyBasic = false): Plan {
   const random = randomStream(seed, "plan");
   const nodes = pick(random, [1, 3, 3]);
   const jitterMs = nodes === 1 ? 0 : pick(random, [0, 10, 50]);
@@ -101,7 +114,7 @@ export function planOf(seed: number): Plan {
   let tasks: Task[] = [];
   const programsOf = (client: number) =>
     new Set(tasks.filter(task => task.client === client).map(task => task.program));
-  while (clients.some((_, at) => programsOf(at).size < 2)) tasks = tasksOf(random, clients);
+  while (clients.some((_, at) => programsOf(at).size < 2)) tasks = tasksOf(random, clients, BASIC);
   const disturbance = (): Disturbance => ({
     kind: pick(random, [...DISTURBANCES, "restart"] as const),
     client: random.below(clients.length),
@@ -110,6 +123,9 @@ export function planOf(seed: number): Plan {
   // A disturbance can resolve a deadlock, and can leave a lock behind. The last round has none, and
   // therefore reveals both.
   const rounds = [...times(2, () => times(1 + random.below(3), disturbance)), []];
+  // These tasks are generated last, so that the rest of the plan is the same without them.
+  for (const task of onlyBasic ? [] : tasksOf(random, clients, NEWER))
+    tasks.push({ ...task, maxBytes: Math.min(task.maxBytes, MAX_NEWER_BYTES) });
   return { seed, nodes, jitterMs, clients, tasks, rounds };
 }
 

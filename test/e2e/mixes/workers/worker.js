@@ -5,7 +5,8 @@ import { setTimeout as pause } from "node:timers/promises";
 
 const { MIX_CLIENT = "", MIX_OWNER = "", MIX_PROGRAMS = "", MIX_TTL_SECONDS } = process.env;
 /** @type {typeof import("holdfast-client")} */
-const { barrier, connect, WaitTimeoutError } = createRequire(import.meta.url)(MIX_CLIENT);
+const client = createRequire(import.meta.url)(MIX_CLIENT);
+const { barrier, cancelItem, connect, findItem, WaitTimeoutError } = client;
 
 const ttlMs = Number(MIX_TTL_SECONDS) * 1000;
 const hf = connect(process.argv[2], {
@@ -57,6 +58,26 @@ const STEPS = {
     await hf.queue("hooks").configureTenants({ label: "tenant", maxClaimed: 2 });
     await hf.queue("hooks").push(value, { labels: { tenant } });
   },
+  async debounce(group, value, id) {
+    const options = /** @type {const} */ ({ group, dedupeKey: `${id}`, dedupeMode: "replace" });
+    await hf.queue("index").push(`draft ${value}`, { ...options, delayMs: (id % 2) * ttlMs });
+    await hf.queue("index").push(value, options);
+  },
+  async reminders(_, value, id) {
+    const queue = hf.queue("reminders");
+    const options = /** @type {const} */ ({ dedupeKey: `${id}`, dedupeMode: "untilFinished" });
+    await queue.push(`draft ${value}`, { ...options, delayMs: (id % 2) * ttlMs });
+    if (await findItem(queue, options.dedupeKey))
+      await cancelItem(queue, options.dedupeKey, { includeRunning: true });
+    // If the draft still held the key, this push would be dropped and the task would stall.
+    await queue.push(value, options);
+  },
+  async priorities(tenant, value, id) {
+    const queue = hf.queue("exports");
+    await queue.configure({ priorityLabel: "urgency", keepDeadMs: 600_000 });
+    await queue.configureTenants({ label: "tenant", maxClaimed: 1 });
+    await queue.push(value, { labels: { tenant, urgency: ["high", "low"][id % 3] ?? "normal" } });
+  },
   job: (_, value) => hf.kv.put("doc/draft", value),
   partitions: (key, value) => hf.kv.put(`inbox/${key}`, value),
   async watch(key, value) {
@@ -98,6 +119,9 @@ const SERVICES = {
     ]);
   },
   tenants: () => hf.queue("hooks").work(report, { concurrency: 12, ttlMs }),
+  debounce: () => hf.queue("index").work(report, { concurrency: 3, ttlMs }),
+  reminders: () => hf.queue("reminders").work(report, { concurrency: 2, ttlMs }),
+  priorities: () => hf.queue("exports").work(report, { concurrency: 2, ttlMs }),
   job: () =>
     hf.schedule("publish", { cron: "* * * * * *" }).work(async () => {
       await hf.kv.put("doc/published", (await hf.kv.get("doc/draft"))?.value ?? "");
