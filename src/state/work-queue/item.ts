@@ -1,5 +1,5 @@
 import type { Labels } from "../command/command.js";
-import { eightBytes } from "../kv/number-key.js";
+import { sixteenBytes } from "../kv/number-key.js";
 import type { IssuedNumbers } from "../sequence/sequences.js";
 import type { Priority } from "./priorities.js";
 
@@ -172,7 +172,7 @@ export const joinedMs = (item: QueueItem): number =>
 
 /** The storage key of an item. The items of one queue are adjacent and sorted by id. */
 export function itemKey(queue: number, id: number): string {
-  return eightBytes(queue) + eightBytes(id);
+  return sixteenBytes(queue, id);
 }
 
 /** Returns the value of a label, or "" if there is no such label. */

@@ -366,4 +366,5 @@ export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean 
   return false;
 }
 
-const nameOfKey = (queue: number, key: string): string => itemKey(queue, 0) + key;
+/** Unlike `+`, `join` returns a flat string. */
+const nameOfKey = (queue: number, key: string): string => [itemKey(queue, 0), key].join("");

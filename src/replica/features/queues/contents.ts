@@ -80,12 +80,14 @@ const pageView = (
 /** Adds the fields that depend on the item's queue. */
 function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item {
   const { state } = core.machine;
+  const queue = state.workQueues.get(name);
   const hasPriorities = viewPriorities(state, name) !== null;
   return item => {
     const { id, dedupeKey } = item;
+    const holdsKey = dedupeKey !== "" && state.workQueues.takenKey(queue, dedupeKey)?.id === id;
     return Object.assign(
       itemView(core, item),
-      findItem(state, name, dedupeKey)?.id === id ? { dedupeKey } : {},
+      holdsKey ? { dedupeKey } : {},
       hasPriorities ? { priority: priorityOf(item) } : {},
     );
   };
