@@ -139,6 +139,37 @@ it("replaces and cancels in a full state, but does not let a replacement exceed 
   expect(cancel(q)).toMatchObject({ outcome: "cancelled" });
 });
 
+it.each([
+  ["a", "b", "include the tenant in the key"],
+  ["a", "-", "set the label tenant"],
+  ["-", "a", "cancel it and push again"],
+])("explains why the item of %s cannot be replaced by %s", (holder, pushed, advice) => {
+  const q = new Queue();
+  q.push(holder, REPLACE);
+  q.on();
+  expect(q.push(pushed, REPLACE)).toMatchObject({
+    details: { problem: expect.stringContaining(advice) },
+  });
+});
+
+it("gives a dead item's key to another tenant's push that replaces nothing", () => {
+  const q = new Queue();
+  q.on();
+  q.push("a1", UNIQUE);
+  q.nack(q.claim(), "dead");
+  expect([q.push("b1", UNIQUE), q.values()]).toMatchObject([ADDED, "a1 b1"]);
+});
+
+it("needs no room for the duplicate of an item that its transaction acknowledges", () => {
+  const q = new Queue();
+  q.configure({ maxItems: 1 });
+  q.push("-1", { dedupeKey });
+  const ack = { op: "ack", name, token: q.held.get(q.claim())!.token } as const;
+  const push = { op: "push", name, items: [{ value: "-2", dedupeKey }, { value: "-3" }] } as const;
+  q.run({ kind: "kv.txn", compare: [], success: [ack, push], failure: [] });
+  expect(q.values()).toBe("-3");
+});
+
 it("rejects a mode without a key", () => {
   expect(new Queue().push("-1", { dedupeMode: "replace" })).toMatchObject({
     details: { parameter: "dedupeMode" },

@@ -197,6 +197,11 @@ function checkSameTenant(
   if (dedupeMode !== "replace" || holder === undefined || label === undefined) return null;
   if (labelOf(holder.labels, label) === labelOf(labels, label)) return null;
 
-  const problem = "an item of another tenant holds this key; include the tenant in the key";
+  // If a label is merely missing, a new key would make both items run.
+  let problem = "an item of another tenant holds this key; include the tenant in the key";
+  if (labelOf(labels, label) === "")
+    problem = `an item of a tenant holds this key; set the label ${label} in the push`;
+  else if (labelOf(holder.labels, label) === "")
+    problem = `an item without the label ${label} holds this key; if it is this tenant's item, cancel it and push again`;
   return invalidBecause("dedupeKey", problem);
 }
