@@ -46,6 +46,25 @@ describe.each([
     expect(q.claim(1)).toBe("-h");
   });
 
+  it("skip an overdue level whose items were cancelled", () => {
+    const q = prioritized();
+    q.push("-l", { ...at("low"), dedupeKey: "k" });
+    q.push(times(10, "-h"), at("high"));
+    q.claim(9);
+    q.run({ kind: "queue.cancel", name, dedupeKey: "k" });
+    expect(q.claim()).toBe("-h");
+  });
+
+  it("give a tenant no extra turn for its overdue level", () => {
+    const q = prioritized();
+    q.on();
+    q.push("bl al", at("low"));
+    q.push(times(10, "ah"), at("high"));
+    expect(q.claim(10)).toBe(`${times(9, "ah")} bl`);
+    q.push("ch", at("high"));
+    expect(q.claim()).toBe("al ch ah");
+  });
+
   it("go before the turns of tenants, which each level keeps separately", () => {
     const q = prioritized();
     q.on();
