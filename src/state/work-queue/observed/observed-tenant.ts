@@ -31,8 +31,8 @@ export class ObservedTenant {
     this.changedMs = nowMs;
   }
 
-  /** The start of the lag. By default, only the tenant's own low items count as an advance. */
-  lagSinceMs(lowAdvancedMs = this.levels?.lowAdvancedMs ?? 0): number | null {
+  /** The start of the lag (see `levels.ts`). */
+  lagSinceMs(lowAdvancedMs: number): number | null {
     return this.levels === undefined ? this.waitingSinceMs : lagStartMs(this.levels, lowAdvancedMs);
   }
 

@@ -182,6 +182,22 @@ function limitOf(tenant: Tenant, seen: ObservedTenant, criteria: SummaryCriteria
 const isStalled = (tenant: Tenant, criteria: SummaryCriteria): boolean =>
   criteria.overdueMs(tenant) > 0 || criteria.isFailing(tenant);
 
+/**
+ * The low items of other tenants do not excuse the wait for a limit. A tenant whose claims succeed
+ * advances as fast as its limit allows, even if the gaps are longer than the declared wait.
+ */
+function ownLagSinceMs(
+  tenant: Tenant,
+  seen: ObservedTenant,
+  criteria: SummaryCriteria,
+): number | null {
+  if (seen.levels === undefined) return seen.waitingSinceMs;
+  const limit = limitOf(tenant, seen, criteria);
+  const isPaced = (limit === "maxClaimed" || limit === "rateLimit") && !isStalled(tenant, criteria);
+  const pacedMs = isPaced ? seen.limitedUntilMs(tenant, criteria.nowMs) : 0;
+  return seen.lagSinceMs(Math.max(seen.levels.lowAdvancedMs, pacedMs));
+}
+
 function addLimited(
   { limited, stalled }: TenantSummary,
   tenant: Tenant,
@@ -224,8 +240,7 @@ function addWaits(
     return;
   }
   const retryingMs = seen.retryingSinceMs ?? nowMs;
-  // The low items of other tenants excuse the wait for a turn, but not the wait for a limit.
-  const ownLagMs = seen.lagSinceMs() ?? nowMs;
+  const ownLagMs = ownLagSinceMs(tenant, seen, criteria) ?? nowMs;
   const sinceMs = Math.min(ownLagMs, retryingMs);
   if (sinceMs >= lateBeforeMs) return;
   const limit = limitOf(tenant, seen, criteria);

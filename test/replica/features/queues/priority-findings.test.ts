@@ -5,7 +5,7 @@ import { MINUTE, Situation } from "../../diagnosis/situation.js";
 const name = "exports";
 
 /** A queue with 50 low items of the customer `acme`. */
-function begin(tenants: { maxClaimed?: number } | null, waitMs = MINUTE) {
+function begin(tenants: { maxClaimed?: number; rateLimit?: number } | null, waitMs = MINUTE) {
   const t = new Situation();
   const lease = t.alive("worker");
   t.do("queue.configure", { name, priorityLabel: "level" });
@@ -122,6 +122,26 @@ test("a tenant's limit is reported for late urgent items, but not for advancing 
   push("high", { count: 20 });
   work(10);
   expect(warnings()).toMatchObject([{ code: "tenant-limited" }]);
+});
+
+test("a low backlog is not late between the bursts of its tenant's rate", () => {
+  const { t, push, claim, warnings } = begin({ rateLimit: 1 }, 15_000);
+  t.do("queue.ack", { name, ...claim() });
+  t.pass(20_000);
+  expect(warnings()).toEqual([]);
+  push("high");
+  t.pass(20_000);
+  expect(warnings()).toMatchObject([{ code: "tenant-limited" }]);
+});
+
+test("a tenant's low items may each take the declared hold", () => {
+  const { t, claim, warnings } = begin({ maxClaimed: 1 });
+  t.do("diagnosis.expect", { kind: "queue", name, waitMs: 15_000, holdMs: MINUTE });
+  claim();
+  t.pass(40_000);
+  expect(warnings()).toEqual([]);
+  t.pass(40_000);
+  expect(warnings().map(({ code }) => code)).toContain("tenant-limited");
 });
 
 test("the low items of other tenants do not hide a tenant whose claim hangs", () => {
