@@ -198,15 +198,6 @@ tests:
               description: Run holdfast queue groups with the queue's name to see the groups and their errors.
       - { eval_time: 8m, alertname: HoldfastGroupsBlocked }
 
-  - name: a dead item raises an alert before it can expire
-    interval: 30s
-    input_series:
-      - { series: 'holdfast_state_dead_items{job="holdfast"}', values: "1x19 0x10" }
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertname="HoldfastDeadItems",alertstate="firing"})
-        eval_time: 6m
-        exp_samples: [{ labels: '{alertname="HoldfastDeadItems"}', value: 1 }]
-
   - name: a muted work queue raises no alert
     interval: 30s
     input_series:

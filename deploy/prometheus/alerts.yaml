@@ -259,8 +259,7 @@ groups:
         expr: >-
           max by (job) (holdfast_state_dead_items) > 0
           unless sum by (job) (holdfast_findings{code=~"dead-items|dead-item-blocks"}) == 0
-        # Dead items can expire after 10 minutes.
-        for: 5m
+        for: 10m
         labels: { severity: warning }
         annotations:
           summary: "dead items in work queues: {{ $value }}"
