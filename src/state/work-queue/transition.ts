@@ -11,6 +11,7 @@
  *     blocked              0                0     set            group has an earlier item
  *     ready     new        0                *new  set
  *               retry      0                *kept kept           retryRank, if it has a group
+ *               requeued   0                *kept kept
  *     claimed              maxRunMs, or 0   kept  kept           *token and lease
  *     dead                 0                kept  kept           *dead, and blocks if it is still
  *                                                                first in its group
@@ -18,12 +19,13 @@
  * A field of the last column is 0, "" or false in all other rows. The exception is `isIsolated`,
  * which stays set without a meaning if the wait has timed out or an operator has ended it.
  * `sinceMs` is the time of the last change of state, `attempt` includes the current claim, and the
- * remaining fields mean the same in every state.
+ * remaining fields mean the same in every state. A requeued item keeps its rank only if it was
+ * waiting for a retry or blocking its group.
  *
  *     push    -> delayed, blocked or ready     claimed -> ready, delayed, dead or removed (done)
- *     delayed -> blocked or ready              dead    -> blocked or ready (requeued)
- *     blocked -> ready                         any     -> removed (deleted)
- *     ready   -> claimed, or delayed (isolated)
+ *     delayed -> blocked or ready              dead    -> blocked or ready (requeued),
+ *     blocked -> ready                                    or removed (expired)
+ *     ready   -> claimed or delayed (isolated) any     -> removed (deleted)
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { type QueueItem, stateOf } from "./item.js";
