@@ -167,6 +167,6 @@ export function checkPlainName({ limits }: ReplicatedState, name: string): Refus
   return name === "" || name.length > limits.maxOwnerBytes ? invalid("name") : null;
 }
 
-/** Like `invalid`, with a text that explains the problem. */
+/** Like `invalid`, with an explanation. The text is stored, so it is part of the entry format. */
 export const invalidBecause = (parameter: string, problem: string): Refusal =>
   refuse("INVALID_PARAMETER", { parameter, problem });

@@ -34,7 +34,7 @@ export class LogWriter {
   #elapsedMs = 0;
   #wallStepMs = 0;
 
-  /** Adds the fields of all results and events to `fields`. */
+  /** Adds the fields of all events to `fields`. */
   constructor(head: Omit<Log, "lines">, fields: Set<string>) {
     this.#head = head;
     this.#player = new Player(head, field => fields.add(field).has(field));

@@ -31,7 +31,7 @@ export interface Log {
 }
 
 export interface Recording {
-  /** The fields that occurred in results and events. Later releases may add fields. */
+  /** The fields that occurred in events. Later releases may add fields. */
   readonly fields: readonly string[];
   readonly logs: readonly Log[];
 }

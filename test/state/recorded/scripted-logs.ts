@@ -5,6 +5,7 @@ import { Dice } from "../random/dice.js";
 import { FOREST_LIMITS, forest } from "../random/forest.js";
 import { testFieldBounds } from "./boundaries.js";
 import type { LogWriter } from "./log-writer.js";
+import { OVERLAPPING_RULES } from "./overlapping-rules.js";
 import { RARE_CASES } from "./rare-cases.js";
 import type { Scenario } from "./scenario.js";
 import {
@@ -366,4 +367,5 @@ export const scriptedLogs = (): Scenario[] => [
   ...[SINCE.keysWithTtl, SINCE.lockDelayBelowDirectory, SINCE.keptKeysWork, ENTRY_FORMAT].map(
     directoryLog,
   ),
+  ...OVERLAPPING_RULES,
 ];

@@ -1,6 +1,8 @@
 /**
  * Digests the results of commands, and the events that tell a client what it holds. Events that
  * only feed metrics or wake waiters are omitted, because a release may change them.
+ *
+ * A result is stored for retries, so all of its fields and messages are part of the state.
  */
 import { createHash } from "node:crypto";
 import {
@@ -22,7 +24,7 @@ const EVENTS = [
   "claimEnded",
 ] as const satisfies (keyof MachineOutput)[];
 
-/** Decides whether a field, such as `claimed.token`, is part of the digest. */
+/** Decides whether an event's field, such as `granted.token`, is part of the digest. */
 export type FieldFilter = (field: string) => boolean;
 
 export class Transcript {
@@ -38,7 +40,7 @@ export class Transcript {
     this.output.wrote = ({ key, revision }) => this.#add("wrote", [key, revision]);
     this.output.answer = (_boot, number, result) => {
       this.#results.push(result);
-      this.#add(result.kind, [number, result]);
+      this.#add(result.kind, [number, result], () => true);
     };
   }
 
@@ -50,22 +52,21 @@ export class Transcript {
     return this.#hash.copy().digest("hex");
   }
 
-  #add(name: string, values: unknown[]): void {
-    this.#hash.update(name + this.#textOf(name, values));
+  #add(name: string, values: unknown[], includes = this.#includes): void {
+    this.#hash.update(name + this.#textOf(name, values, includes));
   }
 
-  #textOf(parent: string, value: unknown): string {
+  #textOf(parent: string, value: unknown, includes: FieldFilter): string {
     if (typeof value !== "object" || value === null) return JSON.stringify(value);
-    if (Array.isArray(value)) return `[${value.map(one => this.#textOf(parent, one))}]`;
+    if (Array.isArray(value)) return `[${value.map(one => this.#textOf(parent, one, includes))}]`;
     if (value instanceof KvRecord)
       return JSON.stringify([value.key, value.value, value.modRevision]);
 
     let text = "";
     for (const name of Object.keys(value).sort()) {
       const field: unknown = Reflect.get(value, name);
-      // `problem` is a message, which a release may reword.
-      if (field !== undefined && name !== "problem" && this.#includes(`${parent}.${name}`))
-        text += `${name}:${this.#textOf(name, field)},`;
+      if (field !== undefined && includes(`${parent}.${name}`))
+        text += `${name}:${this.#textOf(name, field, includes)},`;
     }
     return `{${text}}`;
   }
