@@ -260,6 +260,7 @@ describe("in a state that keys have filled", () => {
       { kind: "queue.ack", name: "q", token: token + 1, puts: [] },
       txn({ op: "ack", name: "q", token: token + 2 }, { op: "put", key: "a", value: "" }),
       txn({ op: "delete", span: { key: "a" } }),
+      { kind: "queue.cancel", name: "q", dedupeKey: "0" },
       { kind: "queue.dropKeys", name: "q" },
       { kind: "queue.purge", name: "q", ids: [], onlyDead: false },
       { kind: "lease.revoke", lease: LEASE },

@@ -34,6 +34,7 @@ const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
   "partition.forget": "cleanup",
   "partition.leave": "cleanup",
   "queue.ack": "cleanup",
+  "queue.cancel": "cleanup",
   "queue.dropKeys": "cleanup",
   "queue.nack": "cleanup",
   "queue.purge": "cleanup",
@@ -80,6 +81,8 @@ export function foundNothing(command: Command, result: CommandResult | TxnStepRe
       return !result.released;
     case "leaseRevoked":
       return !result.revoked;
+    case "itemCancelled":
+      return result.outcome === "notFound" || result.outcome === "running";
     case "itemsChanged":
       // Forgetting a job reports only the number of its runs.
       return command.kind === "queue.purge" && result.count === 0;
