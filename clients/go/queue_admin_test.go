@@ -89,7 +89,10 @@ func TestASelectionChangesOnlyItsOwnItems(t *testing.T) {
 		_, err := queue.Purge(ctx, s, "")
 		wantEqual(t, "the code", codeOf(err), "INVALID_PARAMETER")
 	}
-	for _, s := range []Selection{ItemsByID(), ItemsByID(a[0].ID).OfTenant("b"), DelayedItems().WithIDs(b[0].ID)} {
+	for _, s := range []Selection{
+		ItemsByID(), ItemsByID(a[0].ID).OfTenant("b"), DelayedItems().WithIDs(b[0].ID),
+		ItemsByID().WithIDs(b[0].ID), ItemsByID(a[0].ID).WithIDs(b[0].ID), AllItems().OfTenant("a").OfTenant("b"),
+	} {
 		wantEqual(t, "listed", valuesOf(ctx, queue, s), "")
 		wantEqual(t, "changed", must(queue.Requeue(ctx, s))+must(queue.Purge(ctx, s, "")), 0)
 	}

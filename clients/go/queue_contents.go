@@ -4,7 +4,6 @@ import (
 	"context"
 	"iter"
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -23,16 +22,23 @@ type StoredItem struct {
 	Age     time.Duration // the time since the push
 }
 
-type wireStoredItem struct {
+// A ListedItem is a [StoredItem] with further details.
+type ListedItem struct {
 	StoredItem
-	wireValue
-	AgeMs, DueInMs int64
-	Priority       string
+	DedupeKey string        // empty unless the item holds its key
+	Priority  string        // "high", "normal" or "low", or empty in a queue without priorities
+	DueIn     time.Duration // the time until the item's delay or claim expires, or 0
 }
 
-func (w wireStoredItem) stored() StoredItem {
-	w.Data, w.Age = w.value(), fromMillis(w.AgeMs)
-	return w.StoredItem
+type wireListedItem struct {
+	ListedItem
+	wireValue
+	AgeMs, DueInMs int64
+}
+
+func (w wireListedItem) listed() ListedItem {
+	w.Data, w.Age, w.DueIn = w.value(), fromMillis(w.AgeMs), fromMillis(w.DueInMs)
+	return w.ListedItem
 }
 
 // A QueueGroup describes a group that has a backlog or dead items.
@@ -86,7 +92,14 @@ func (q *Queue[T]) Groups(ctx context.Context, o GroupsOptions) ([]QueueGroup, i
 
 // Items yields the selected items, oldest first, without claiming them. It stops after an error.
 func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem, error] {
-	return paged(func(last StoredItem) ([]StoredItem, bool, error) { return q.page(ctx, s, last.ID) })
+	return func(yield func(StoredItem, error) bool) {
+		q.List(ctx, s)(func(item ListedItem, err error) bool { return yield(item.StoredItem, err) })
+	}
+}
+
+// List is like [Queue.Items], but also reports each item's dedupe key, priority and remaining delay.
+func (q *Queue[T]) List(ctx context.Context, s Selection) iter.Seq2[ListedItem, error] {
+	return paged(func(last ListedItem) ([]ListedItem, bool, error) { return q.page(ctx, s, last.ID) })
 }
 
 // Requeue retries the selected dead items, each of them once, and returns their number. It also ends
@@ -168,13 +181,13 @@ func (q *Queue[T]) nextIDs(ctx context.Context, s Selection, after int64) ([]int
 }
 
 // page returns the next items, and whether more items may follow.
-func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]StoredItem, bool, error) {
+func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]ListedItem, bool, error) {
 	if err := s.check(); err != nil {
 		return nil, false, err
 	}
 	if s.key != "" {
 		w, err := q.find(ctx, s.key)
-		if w == nil || s.ids != nil && !slices.Contains(*s.ids, w.ID) {
+		if w == nil {
 			return nil, false, err
 		}
 		s.key = ""
@@ -182,12 +195,12 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Stored
 		return items, false, err
 	}
 	if s.ids == nil {
-		return q.list(ctx, s, fields{"afterId": after})
+		return q.fetch(ctx, s, fields{"afterId": after})
 	}
 	// A node lists from an ID onwards, so it returns a later item if the wanted item is gone.
 	for ids := s.idsAfter(after); len(ids) > 0; {
-		items, more, err := q.list(ctx, s, fields{"afterId": ids[0] - 1, "limit": 1})
-		if len(items) == 0 || slices.Contains(ids, items[0].ID) {
+		items, more, err := q.fetch(ctx, s, fields{"afterId": ids[0] - 1, "limit": 1})
+		if len(items) == 0 || !s.excludes(items[0].ID) {
 			return items, more, err
 		}
 		ids = s.idsAfter(items[0].ID)
@@ -195,19 +208,19 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Stored
 	return nil, false, nil
 }
 
-func (q *Queue[T]) list(ctx context.Context, s Selection, params fields) ([]StoredItem, bool, error) {
+func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) ([]ListedItem, bool, error) {
 	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
 	params["tenant"] = optionalText(s.tenant)
 	var result struct {
-		Items []wireStoredItem
+		Items []wireListedItem
 		More  bool
 	}
 	if err := q.call(ctx, "queue.items", params, &result); err != nil {
 		return nil, false, err
 	}
-	items := make([]StoredItem, len(result.Items))
+	items := make([]ListedItem, len(result.Items))
 	for i, w := range result.Items {
-		items[i] = w.stored()
+		items[i] = w.listed()
 	}
 	return items, result.More, nil
 }

@@ -3,15 +3,12 @@ package holdfast
 import (
 	"context"
 	"fmt"
-	"time"
 )
 
 // A FoundItem is the result of [Queue.Find].
 type FoundItem[T any] struct {
-	StoredItem
-	Value    T
-	DueIn    time.Duration // the time until the item's delay or claim expires, or 0
-	Priority string        // "high", "normal" or "low", or empty in a queue without priorities
+	ListedItem
+	Value T
 }
 
 // Find returns the item that holds a dedupe key, without claiming it. An item holds the key of
@@ -22,7 +19,7 @@ func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], fou
 	if w == nil {
 		return item, false, err
 	}
-	item = FoundItem[T]{StoredItem: w.stored(), DueIn: fromMillis(w.DueInMs), Priority: w.Priority}
+	item.ListedItem = w.listed()
 	if item.Value, err = q.codec.Decode(item.Data); err != nil {
 		err = fmt.Errorf("holdfast: item %d of %s cannot be decoded: %w", item.ID, q.name, err)
 	}
@@ -30,8 +27,8 @@ func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], fou
 }
 
 // find returns nil if no item holds the key.
-func (q *Queue[T]) find(ctx context.Context, key string) (*wireStoredItem, error) {
-	var result struct{ Item *wireStoredItem }
+func (q *Queue[T]) find(ctx context.Context, key string) (*wireListedItem, error) {
+	var result struct{ Item *wireListedItem }
 	if err := q.call(ctx, "queue.find", fields{"dedupeKey": key}, &result); err != nil {
 		return nil, err
 	}

@@ -81,6 +81,12 @@ func TestPrioritiesAndExpiryAreTurnedOnAndOff(t *testing.T) {
 	wantEqual(t, "the expiry", info.Settings.KeepDead, time.Hour)
 	item, _, _ := queue.Find(ctx, "k")
 	wantEqual(t, "the item's level", item.Priority, "high")
+	var listed []string
+	for item, err := range queue.List(ctx, AllItems()) {
+		check(err)
+		listed = append(listed, item.Priority+":"+item.DedupeKey)
+	}
+	wantEqual(t, "the listing", fmt.Sprint(listed), "[low: low: high:k]")
 	wantEqual(t, "the first claim", must(queue.Claim(ctx, 1))[0].Value, 3)
 	check(queue.Configure(ctx, PriorityLabel(""), KeepDead(0)))
 	wantEqual(t, "the settings", must(queue.Inspect(ctx)).Settings, defaults.Settings)

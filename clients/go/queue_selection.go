@@ -30,11 +30,22 @@ func ItemByKey(key string) Selection { return Selection{valid: key != "", key: k
 // WithIDs limits s to the given items. Without IDs, it selects nothing.
 func (s Selection) WithIDs(ids ...int64) Selection {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
-	s.valid, s.ids = s.valid && (len(ids) == 0 || ids[0] > 0), &ids
+	s.valid = s.valid && (len(ids) == 0 || ids[0] > 0)
+	ids = slices.DeleteFunc(ids, s.excludes)
+	s.ids = &ids
 	return s
 }
 
-// InGroup limits s to one group. An empty name makes the selection invalid.
+func (s Selection) excludes(id int64) bool {
+	if s.ids == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(*s.ids, id)
+	return !found
+}
+
+// InGroup limits s to one group, which replaces any earlier group. An empty name makes the
+// selection invalid.
 func (s Selection) InGroup(name string) Selection {
 	s.valid, s.group = s.valid && name != "", name
 	return s
@@ -43,6 +54,9 @@ func (s Selection) InGroup(name string) Selection {
 // OfTenant limits s to one tenant of a queue that has tenants. An empty name makes the selection
 // invalid.
 func (s Selection) OfTenant(name string) Selection {
+	if s.tenant != "" && s.tenant != name {
+		s = s.WithIDs() // No item belongs to two tenants.
+	}
 	s.valid, s.tenant = s.valid && name != "", name
 	return s
 }

@@ -63,7 +63,11 @@ public final class ItemSelection {
     if (ids.stream().anyMatch(id -> id < 1)) {
       throw new IllegalArgumentException("an item's ID must be at least 1");
     }
-    return new ItemSelection(filter, new TreeSet<>(ids));
+    var allowed = new TreeSet<>(ids);
+    if (this.ids != null) {
+      allowed.retainAll(this.ids);
+    }
+    return new ItemSelection(filter, allowed);
   }
 
   /** Limits the selection to one group. */
@@ -80,12 +84,12 @@ public final class ItemSelection {
     if (Objects.requireNonNull(value, name).isEmpty()) {
       throw new IllegalArgumentException("the " + name + " must not be empty");
     }
-    return new ItemSelection(filter.with(name, value), ids);
+    boolean isContradiction = filter.has(name) && !filter.text(name).equals(value);
+    return new ItemSelection(filter.with(name, value), isContradiction ? new TreeSet<>() : ids);
   }
 
   /** Replaces the key with the ID of its item. Without an item, the result selects nothing. */
   ItemSelection withKeyHeldBy(Optional<Long> id) {
-    var allowed = id.filter(found -> ids == null || ids.contains(found)).stream().toList();
-    return new ItemSelection(filter.with("dedupeKey", null), new TreeSet<>(allowed));
+    return new ItemSelection(filter.with("dedupeKey", null), ids).withIds(id.stream().toList());
   }
 }

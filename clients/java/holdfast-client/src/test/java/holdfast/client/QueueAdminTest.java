@@ -112,6 +112,9 @@ class QueueAdminTest extends QueueFixture {
         List.of(
             ItemSelection.byIds(List.of()),
             ItemSelection.byId(first).ofTenant("b"),
+            ItemSelection.byIds(List.of()).withIds(List.of(third)),
+            ItemSelection.all().ofTenant("a").ofTenant("b"),
+            ItemSelection.all().inGroup("other").inGroup("g"),
             ItemSelection.dead())) {
       assertThat(values(none)).isEmpty();
       assertThat(queue.requeue(none) + queue.purge(none, "")).isZero();
