@@ -297,6 +297,16 @@ describe("in a state that keys have filled", () => {
     expect(world.machine.counters().requestClients).toBe(requestClients);
   });
 
+  test.each(["absent", "running"])("cancelling the %s item cannot use up the reserve", key => {
+    const world = new World();
+    world.do(push("q", { dedupeKey: "running", dedupeMode: "replace" }));
+    world.claim("q");
+    world.fill();
+    const cancel: Command = { kind: "queue.cancel", name: "q", dedupeKey: key };
+    for (let n = 0; n < 500; n++) world.do(cancel, { key: `${n}`, fingerprint: "f" });
+    expect(world.size).toBeLessThan(LIMIT + RESERVE / 4 + 1_000);
+  });
+
   test("a client that never acknowledges its responses gets a small window", () => {
     const world = new World().fill();
     for (let number = 1; number <= 1_000; number++)
