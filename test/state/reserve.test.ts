@@ -249,7 +249,7 @@ describe("in a state that keys have filled", () => {
   test("every command that makes room works for a new client when the reserve is used up", () => {
     const world = new World();
     world.do(put("a"));
-    for (const n of [1, 2, 3, 4]) world.do(push("q", { dedupeKey: `${n}` }));
+    for (const n of [1, 2, 3, 4, 5]) world.do(push("q", { dedupeKey: `${n}` }));
     const { token } = world.claim("q", 3) as { token: number };
     world.fill();
     let clients = 0;
@@ -260,7 +260,7 @@ describe("in a state that keys have filled", () => {
       { kind: "queue.ack", name: "q", token: token + 1, puts: [] },
       txn({ op: "ack", name: "q", token: token + 2 }, { op: "put", key: "a", value: "" }),
       txn({ op: "delete", span: { key: "a" } }),
-      { kind: "queue.cancel", name: "q", dedupeKey: "0" },
+      { kind: "queue.cancel", name: "q", dedupeKey: "5" },
       { kind: "queue.dropKeys", name: "q" },
       { kind: "queue.purge", name: "q", ids: [], onlyDead: false },
       { kind: "lease.revoke", lease: LEASE },
