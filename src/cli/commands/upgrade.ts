@@ -116,8 +116,12 @@ async function openFormat(client: Client, to: number, timeoutMs: number): Promis
   }
 }
 
-function report({ json, print, printJson }: Context, result: Finalized): number {
-  const outcome = result.wasPending ? "The upgrade is finalized." : "There is nothing to finalize.";
+function report(
+  { json, print, printJson }: Context,
+  result: Finalized,
+  unchanged = "There is nothing to finalize.",
+): number {
+  const outcome = result.wasPending ? "The upgrade is finalized." : unchanged;
   if (json) printJson(result);
   else print(paragraph(`${outcome} ${finalText(result.format, result.oldestRelease)}`));
   return EXIT.done;
@@ -129,7 +133,11 @@ async function runFinalize(context: Context, options: FinalizeOptions): Promise<
   const { format, newestFormat, oldestRelease } = found;
   const { to = newestFormat } = options;
   if (options.to !== undefined && format >= to)
-    return report(context, { format, oldestRelease, wasPending: false });
+    return report(
+      context,
+      { format, oldestRelease, wasPending: false },
+      `Format ${to} has been reached.`,
+    );
   // The question would be pointless, and an older node cannot make these checks.
   if (to !== newestFormat) throw new HoldfastError(unexpectedFormat(to, newestFormat));
   const obstacle = found.isPending ? obstacleOf(found) : null;
