@@ -14,6 +14,9 @@ test("single, batched and guarded pushes replace the key's item", async () => {
   const settings = { priorityLabel: "level", keepDeadMs: 600_000 };
   expect(await queue.configure(settings)).toMatchObject(settings);
   await queue.push("a", replacing);
+  expect(await queue.pushAll([{ value: "b", dedupeKey }], { dedupeMode: "replace" })).toMatchObject(
+    [{ duplicate: false }],
+  );
   expect(await queue.pushAll([{ value: "b", ...replacing }])).toMatchObject([{ duplicate: false }]);
   const { id } = await queue.push("c", { ...replacing, heldBy: await hf.lock("l").acquire() });
   expect(await findItem(queue, dedupeKey)).toMatchObject({

@@ -12,10 +12,10 @@ import type {
   QueueCodec,
 } from "./queue-types.js";
 
-const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "labels"];
-const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "dedupeMode", "heldBy");
+const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "dedupeMode", "labels"];
+const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "heldBy");
 const PUSH_ALL_OPTIONS = callOptions(...SHARED_OPTIONS, "heldBy");
-const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "dedupeMode", "value"]);
+const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "value"]);
 
 export class QueuePushes<T> {
   readonly #context: ClientContext;
@@ -55,7 +55,8 @@ export class QueuePushes<T> {
   }
 
   #itemOf(value: T, own: PushOptions, shared: PushAllOptions): Fields {
-    const { group = shared.group, labels = shared.labels, dedupeKey, dedupeMode } = own;
+    const { group = shared.group, labels = shared.labels, dedupeKey } = own;
+    const { dedupeMode = shared.dedupeMode } = own;
     const { dedupeMs = dedupeKey === undefined ? undefined : shared.dedupeMs } = own;
     // `delayMs` and `at` exclude each other, so an item that has either one overrides both.
     const { delayMs, at } = own.delayMs === undefined && own.at === undefined ? shared : own;

@@ -101,9 +101,7 @@ export interface PushOptions {
 export interface PushCallOptions extends CallOptions, Pick<Guard, "heldBy"> {}
 
 /** The item options are defaults for the items that lack their own. */
-export interface PushAllOptions
-  extends PushCallOptions,
-    Omit<PushOptions, "dedupeKey" | "dedupeMode"> {}
+export interface PushAllOptions extends PushCallOptions, Omit<PushOptions, "dedupeKey"> {}
 
 export interface Pushed {
   /** The id of the item. If the push was a duplicate, this is the id of the original item. */
