@@ -78,6 +78,8 @@ const shared = {
 
 const WITH_PROCESSES = "test/{e2e,browser,compat,conformance,etcd,platforms,redlock}";
 const MEASURING_HEAP = "test/state/heap";
+/** Fake timers would adopt a repeating timer of an earlier file, and run it for a simulated day. */
+const FAKING_DAYS = ["test/cli/notify/cron-reports.test.ts", "test/tls/short-lived.test.ts"];
 
 /** The API tests whose revisions can have 16 digits. See test/api/revisions.ts. */
 const WITH_REVISIONS = readdirSync(join(ROOT, "test/api"))
@@ -108,7 +110,7 @@ export default defineConfig({
           ],
           setupFiles: [CPU_TIME, "test/seed.ts", ...CAPTURE],
           include: ["test/**/*.test.ts"],
-          exclude: [`${WITH_PROCESSES}/**`, `${MEASURING_HEAP}/**`],
+          exclude: [`${WITH_PROCESSES}/**`, `${MEASURING_HEAP}/**`, ...FAKING_DAYS],
           // The timeouts only end a test that hangs, and must not fail a test on a busy machine.
           testTimeout: 180_000,
           hookTimeout: 180_000,
@@ -143,6 +145,19 @@ export default defineConfig({
           execArgv: ["--expose-gc", "--single-threaded", "--no-flush-bytecode"],
           setupFiles: [CPU_TIME],
           include: [`${MEASURING_HEAP}/*.test.ts`],
+          testTimeout: 180_000,
+          maxWorkers: availableParallelism(),
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          ...shared,
+          name: "fake-timers",
+          isolate: true,
+          setupFiles: [CPU_TIME],
+          include: FAKING_DAYS,
           testTimeout: 180_000,
           maxWorkers: availableParallelism(),
           sequence: { groupOrder: 0 },
