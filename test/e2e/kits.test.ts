@@ -20,6 +20,7 @@ beforeAll(async () => {
   const client = connect(node?.url, PATIENT);
   // Those of operations, locks, work queues and jobs come with the first.
   await (await client.lock("a").acquire()).release();
+  await client.queue("a").configure({ priorityLabel: "level", keepDeadMs: 600_000 });
   await client.queue("a").push(1);
   await client.call("job.define", { job: "a", cron: "@yearly" });
   await client.call("job.run", { job: "a" });
