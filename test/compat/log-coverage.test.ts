@@ -20,6 +20,7 @@ const UNREACHABLE: Readonly<Record<string, readonly string[]>> = {
     "LevelOrder.has",
     "ObservedTenant.lastLimit",
     "Permissions.has",
+    "QueueObservations.lowAdvancedMs",
     "QueueObservations.waitingSinceMs",
     "ReadyItems.has",
     "RetryCounts.ofQueue",
