@@ -57,7 +57,7 @@ func dedupeWithMode(mode, key string, window time.Duration) PushOption {
 }
 
 // Labels stores up to 16 labels with the item. Each value may have 256 bytes. The option replaces
-// earlier labels, including those of the item's batch, so pass the tenant and priority together.
+// earlier labels, including the batch's labels, so pass the tenant and priority together.
 func Labels(labels map[string]string) PushOption {
 	return func(item fields) {
 		if labels != nil {

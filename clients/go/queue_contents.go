@@ -104,7 +104,7 @@ func (q *Queue[T]) List(ctx context.Context, s Selection) iter.Seq2[ListedItem, 
 
 // Requeue retries the selected dead items, each of them once, and returns their number. It also ends
 // the delay of items that are selected by ID, by key or with [DelayedItems]. After an error, the number
-// covers the items that are known to have been requeued. The permissions are those of [Queue.Purge].
+// covers the items that are known to have been requeued. It needs the same permissions as [Queue.Purge].
 func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
 	if s.state == "" && s.ids == nil && s.key == "" {
 		s.state = "dead"

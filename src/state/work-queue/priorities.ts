@@ -42,7 +42,7 @@ export function withLevels<T extends { readonly turn?: number; readonly tookRetr
   return Object.assign({}, record, { levels: { high: level, normal: level, low: level } });
 }
 
-/** Of two overdue levels, the one that was passed over more often goes first, or else the higher. */
+/** Returns the overdue level that was passed over most often. The higher level wins a tie. */
 export function overdueLevel(levels: Levels | undefined, backlog: Backlog): Priority | undefined {
   if (levels === undefined) return undefined;
 

@@ -5,7 +5,7 @@ import { eightBytes } from "../../kv/number-key.js";
 import { type DeadItems, END, keyOf, outermost, summarize } from "../death-order.js";
 import type { QueueItem } from "../item.js";
 
-/** The length keeps the keys of a group apart from those of a group with a longer name. */
+/** The length prevents one group's prefix from matching a group with a longer name. */
 const groupPrefix = (queue: number, group: string): string =>
   [eightBytes(queue), eightBytes(group.length), group].join("");
 
