@@ -22,7 +22,7 @@ export function wrongLock(machine: StateMachine, name: string, hasGroups: boolea
   if (modes.has("exclusive") && holderCount > 1) return `${holderCount} exclusive holders`;
   if (modes.size > 1) return "is held in two modes";
   if (modes.has("shared") && tokens.size > 1 && !inDelay) return "readers with different tokens";
-  // If a command ends the quiet time, the next entry grants the waiters.
+  // A command that ends the quiet time only moves its deadline. The next entry grants the waiters.
   const { untilMs } = machine.state.quietTime;
   const isQuiet = untilMs > 0 && untilMs >= machine.clusterTimeMs;
   // A request for several names may be first and wait for the others.
