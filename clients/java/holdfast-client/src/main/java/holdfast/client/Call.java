@@ -196,6 +196,11 @@ final class Call implements AutoCloseable {
     Fields error = fields.object("error");
     if (!error.has("code") || !error.has("outcome")) {
       String problem = "HTTP status " + response.status() + " from a proxy or another service";
+      // An acknowledgement with steps has no time limit, so retries would keep its item forever.
+      if (response.status() == 413 && knownLease != null && operation.equals("kv.txn")) {
+        mayHaveApplied = couldHaveApplied;
+        throw failure("BODY_TOO_LARGE", problem + "; send less data, or raise its limit", null);
+      }
       if (transport.hasSucceeded || response.status() >= 500 || response.asksToRetry()) {
         throw temporary(node.toString(), problem, null);
       }
