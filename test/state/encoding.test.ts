@@ -1,7 +1,8 @@
 /**
  * The bytes of commands in the log. `testdata/command-bytes.tsv` has one command a line: the first
  * entry format that holds it, its fingerprint, its bytes, and the command. Lines of a released
- * format are never changed. `REWRITE=1` adds a line for each kind of command that has none.
+ * format are never changed. `REWRITE=1` adds lines for each kind of command that has none in
+ * one of its formats.
  */
 
 import { appendFileSync, readFileSync } from "node:fs";
@@ -56,7 +57,7 @@ const lineOf = (command: Command): string => {
   return `${format} ${fingerprint} ${hex} ${JSON.stringify(command)}`;
 };
 
-const CHOICES = new Set(["kind", "op", "target", "outcome", "mode", "onAbandon"]);
+const CHOICES = new Set(["kind", "op", "target", "outcome", "mode", "dedupeMode", "onAbandon"]);
 
 /** Which fields are there, whatever is in them. */
 function shapeOf(value: unknown, name = ""): string {
@@ -72,7 +73,7 @@ if (process.env.REWRITE === "1")
     const made: Command[] = [];
     for (const line of lines()) {
       const { kind } = JSON.parse(line.slice(line.indexOf("{"))) as Command;
-      known.set(kind, new Set());
+      known.set(`${line.split(" ")[0]} ${kind}`, new Set());
     }
     const recorded = new Set(known.keys());
     const driver = new Driver();
@@ -81,9 +82,10 @@ if (process.env.REWRITE === "1")
       const command = next();
       driver.nowMs += 10;
       driver.do(command);
-      if (recorded.has(command.kind)) continue;
-      const shapes = known.get(command.kind) ?? new Set();
-      known.set(command.kind, shapes);
+      const variant = `${encoded(command).format} ${command.kind}`;
+      if (recorded.has(variant)) continue;
+      const shapes = known.get(variant) ?? new Set();
+      known.set(variant, shapes);
       const shape = shapeOf(command);
       if (shapes.has(shape) || shapes.size >= 24 || JSON.stringify(command).length > 1_500)
         continue;

@@ -19,6 +19,8 @@ export interface QueueMix {
   readonly crashes: boolean;
   /** Adds sequences, dedupe keys and restores. */
   readonly sequences: boolean;
+  /** Adds keys with a mode, cancelling, priorities and the expiry of dead items. */
+  readonly keys: boolean;
 }
 
 type Weighted = readonly [weight: number, make: () => Command];
@@ -42,9 +44,14 @@ export class QueueCommands {
       ...this.#administration(name),
       ...(mix.tenants && log.format >= SINCE.tenants ? this.#tenants(name) : []),
       ...(mix.sequences ? this.#sequences(name) : []),
+      ...(this.#hasKeys ? this.#keys(name) : []),
       [mix.crashes ? 30 : 4, () => ({ kind: "lease.revoke", lease: dice.one(lease, ...live) })],
     ];
     return dice.one(...all.flatMap(([weight, make]) => Array<typeof make>(weight).fill(make)))();
+  }
+
+  get #hasKeys(): boolean {
+    return this.mix.keys && this.log.format >= SINCE.itemKeys;
   }
 
   #items(name: string) {
@@ -98,16 +105,45 @@ export class QueueCommands {
 
   #item(): PushedItem {
     const { dice, log, mix } = this;
+    const labels = {
+      ...(mix.tenants && !dice.in(6) && { t: dice.one("a", "b", "c") }),
+      ...(mix.keys &&
+        !dice.in(4) && { p: dice.in(40) ? "other" : dice.one("high", "High", "low") }),
+    };
     return {
       value: "",
       group: dice.one("", "", "g", "h", "i"),
-      ...(mix.tenants && !dice.in(6) && { labels: { t: dice.one("a", "b", "c") } }),
+      ...(Object.keys(labels).length > 0 && { labels }),
       ...dice.maybe(6, () => (dice.in(3) ? { atMs: log.wallMs + 400 } : { delayMs: 700 })),
       ...dice.maybe(mix.sequences ? 3 : 15, () => ({
         dedupeKey: dice.one("k", "l"),
         ...dice.one({ dedupeMs: 0 }, { dedupeMs: 1_000 }, { dedupeMs: 5_000 }, {}),
       })),
+      ...(this.#hasKeys &&
+        dice.maybe(2, () => ({
+          // A key that another tenant holds is rejected, so most keys are a tenant's own.
+          dedupeKey: dice.in(6) ? "k" : (labels.t ?? dice.one("k", "l")),
+          dedupeMode: dice.one(...(["untilFinished", "replace"] as const)),
+        }))),
     };
+  }
+
+  #keys(name: string): Weighted[] {
+    const { dice } = this;
+    const cancel = (): Command => ({
+      kind: "queue.cancel",
+      name,
+      dedupeKey: dice.one("k", "l", "a", "b"),
+      ...dice.maybe(3, () => ({ includeRunning: true })),
+    });
+    const settings = {
+      priorityLabel: dice.in(6) ? dice.one("", "other") : "p",
+      ...dice.maybe(2, () => ({ keepDeadMs: dice.one(0, 600_000, 600_000, 900_000) })),
+    };
+    return [
+      [5, cancel],
+      [4, () => ({ kind: "queue.configure", name, settings })],
+    ];
   }
 
   #administration(name: string): Weighted[] {

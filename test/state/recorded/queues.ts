@@ -7,7 +7,12 @@ import type { Scenario } from "./scenario.js";
 const ENTRIES = 500;
 
 function queueLog(seed: number): Scenario {
-  const mix = { tenants: seed % 4 !== 0, crashes: seed % 3 === 0, sequences: seed % 5 === 1 };
+  const mix = {
+    tenants: seed % 4 !== 0,
+    crashes: seed % 3 === 0,
+    sequences: seed % 5 === 1,
+    keys: seed % 9 > 2,
+  };
   // Some logs stay in the previous format, and some leave it with a backlog.
   const upgradeAt = seed % 8 === 0 ? ENTRIES : seed % 7 < 2 ? 200 : 0;
   return {

@@ -89,7 +89,12 @@ export class Workload {
     if (theme === "keys") return () => keyCommand(this.#of);
     if (theme === "jobs") return commandsOfOneJob(this.#of, () => log.machine);
     if (theme !== "queues") return undefined;
-    const mix = { tenants: !dice.in(3), crashes: dice.in(3), sequences: dice.in(2) };
+    const mix = {
+      tenants: !dice.in(3),
+      crashes: dice.in(3),
+      sequences: dice.in(2),
+      keys: dice.in(2),
+    };
     const commands = new QueueCommands(log, dice, mix);
     return () => commands.next();
   }
