@@ -6,6 +6,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { pathOf } from "../../scripts/test/programs.js";
 import { ROOT } from "../tidy/repository.js";
 import { output } from "./programs.js";
 
@@ -19,7 +20,8 @@ export class InstalledLibraries {
 
   pip(...libraries: readonly string[]): void {
     const how = ["--quiet", "--disable-pip-version-check", "--no-compile", "--target", "."];
-    this.#run(["python3", "-m", "pip", "install", ...how, ...libraries]);
+    // The system's Python may have no pip, as in the container of the hosted CI.
+    this.#run([pathOf("python"), "-m", "pip", "install", ...how, ...libraries]);
   }
 
   /** The lines that a program prints, sorted. */
