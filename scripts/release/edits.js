@@ -1,7 +1,7 @@
 // The edits that turn a development version into a release, and a release into the next development
 // version. They work in memory, so that a missing passage is found before any file is written.
 import { CHANGELOG, FORMATS, formatsOf, UNRELEASED, withUpgradeTable } from "./history.js";
-import { releaseOf, versionOf, withVersion } from "./versions.js";
+import { releaseOf, versionOf, withGoRequirements, withVersion } from "./versions.js";
 
 /** @typedef {import("./versions.js").Files} Files */
 
@@ -42,7 +42,7 @@ function releaseFormat(files, format, release) {
 /** @type {(before: Files, date: string) => Files} */
 export function released(before, date) {
   const release = releaseOf(versionOf(before));
-  const files = withVersion(before, release);
+  const files = withGoRequirements(withVersion(before, release), release);
   const heading = `## ${release}\n\n`;
   replace(files, CHANGELOG, heading + IN_DEVELOPMENT, `${heading}Released on ${date}.`);
   const newest = formatsOf(files).at(-1);

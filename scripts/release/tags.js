@@ -30,6 +30,24 @@ export const goModulesAt = (root, commit) =>
     .filter(path => posix.basename(path) === "go.mod")
     .map(path => posix.dirname(path));
 
+/** Returns the module path that the text of a `go.mod` declares. */
+export const goModulePathIn = (/** @type {string} */ manifest) =>
+  /^module (\S+)/m.exec(manifest)?.[1];
+
+/**
+ * Leaves out the modules whose path has changed since the commit. `go get` selects the newest tag
+ * of a folder, and fails if the module has another path there.
+ * @type {(root: string, commit: string) => string[]}
+ */
+function fetchableModulesAt(root, commit) {
+  const current = goModulesAt(root, "HEAD");
+  return goModulesAt(root, commit).filter(folder => {
+    const pathAt = (/** @type {string} */ revision) =>
+      goModulePathIn(git(root, ["show", `${revision}:${folder}/go.mod`]));
+    return current.includes(folder) && pathAt(commit) === pathAt("HEAD");
+  });
+}
+
 /**
  * Go finds the version of a module in a subfolder by a tag that starts with that folder.
  * @type {(root: string) => Tag[]}
@@ -46,7 +64,7 @@ function tagsOfReleases(root) {
           `commit ${recorded} of release ${version} is not in this clone; ` +
             "fetch all branches with their full history",
         );
-      const prefixes = ["", ...goModulesAt(root, commit).map(folder => `${folder}/`)];
+      const prefixes = ["", ...fetchableModulesAt(root, commit).map(folder => `${folder}/`)];
       return prefixes.map(prefix => ({ name: `${prefix}v${version}`, commit }));
     });
 }

@@ -1,4 +1,4 @@
-// The places that name the version. The Go modules name none, because Go takes versions from git.
+// The places that name the version. Go takes the version of a module from git.
 
 /** @typedef {Map<string, string>} Files The text of each file, by its path in the repository. */
 
@@ -28,7 +28,7 @@ const PLACES = [
   [MANIFESTS, /(?<="holdfast-(?:client|protocol)": ")\d[^"]+/g, forNpm],
   [/^clients\/python\/pyproject\.toml$/, /(?<=^version = ")[^"]+/gm, forPython],
   [POMS_AND_PAGES, MAVEN_VERSION, forNpm],
-  [POMS_AND_PAGES, /(?<=\bholdfast:holdfast-[\w-]+:)\d+\.\d+\.\d+(?:-dev)?/g, forNpm],
+  [POMS_AND_PAGES, /(?<=\w:holdfast-[\w-]+:)\d+\.\d+\.\d+(?:-dev)?/g, forNpm],
   [/^deploy\/.*\.yaml$/, /(?<=^(?:version|appVersion| +newTag): )\d+\.\d+\.\S+/gm, releaseOf],
   [PAGES_AND_KITS, /(?<=\bholdfast:)\d+\.\d+\.\d+/g, releaseOf],
   [PAGES_AND_KITS, /(?<=\bholdfast-(?:client-)?)\d+\.\d+\.\d+(?:-dev)?(?=\.tgz)/g, forNpm],
@@ -40,6 +40,22 @@ export function withVersion(files, version) {
   for (const [paths, pattern, spell] of PLACES)
     for (const [path, text] of result)
       if (paths.test(path)) result.set(path, text.replace(pattern, spell(version)));
+  return result;
+}
+
+/** A path without a host cannot be fetched, so its users replace the placeholder `v0.0.0`. */
+const GO_REQUIREMENT = /(?<=^\t[\w-]+\.\S+\/clients\/go v)\S+/gm;
+
+/**
+ * Makes the other Go modules require a release of the client, because Go ignores the `replace`
+ * directives of a dependency. A development version has no tag, and so keeps the last release.
+ * @type {(files: Files, release: string) => Files}
+ */
+export function withGoRequirements(files, release) {
+  const result = new Map(files);
+  for (const [path, text] of files)
+    if (/^clients\/go\/.+\/go\.mod$/.test(path))
+      result.set(path, text.replace(GO_REQUIREMENT, release));
   return result;
 }
 

@@ -114,6 +114,18 @@ describe("the release script", () => {
   });
   afterEach(() => rmSync(root, { recursive: true, force: true }));
 
+  test("follows a Go path with a host, and any Maven group", async () => {
+    const [hosted, local] = ["clients/go/a/go.mod", "clients/go/b/go.mod"];
+    write(hosted, "require (\n\texample.com/locks/clients/go v0.0.0\n\tgo.dev/x v1.0.0\n)\n");
+    write(local, "require (\n\tlocks/clients/go v0.0.0\n)\n");
+    write("gradle.md", "com.example:holdfast-client:90.99.0-dev");
+    commit();
+    await moveThrough("90.99.0", "90.100.0-dev");
+    expect(text(hosted)).toContain("clients/go v90.99.0\n\tgo.dev/x v1.0.0\n");
+    expect(text(local)).toContain("clients/go v0.0.0\n");
+    expect(text("gradle.md")).toBe("com.example:holdfast-client:90.100.0-dev");
+  });
+
   test("makes a release, and then opens the next version with the same log format", async () => {
     const formats = text(FORMATS);
     await moveTo(root, "90.99.0", record);

@@ -65,7 +65,7 @@ test("the previous release is tested, unless another is named", () => {
   expect(() => releaseToTest(releases, "1.2.0")).toThrow("no commit for 1.2.0");
 });
 
-test("the tree combines the committed tests with the uncommitted product", () => {
+function repository() {
   const home = mkdtempSync(join(tmpdir(), "holdfast-tree-"));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const [root, tree] = [join(home, "root"), join(home, "tree")];
@@ -76,14 +76,34 @@ test("the tree combines the committed tests with the uncommitted product", () =>
     }
   };
   const git = (...args: string[]) => execFileSync("git", args, { cwd: root, stdio: "pipe" });
+  const save = () => {
+    git("init");
+    git("add", ".");
+    return String(git("write-tree")).trim();
+  };
+  for (const folder of [tree, join(root, "node_modules")]) mkdirSync(folder, { recursive: true });
+  return { root, tree, write, save };
+}
+
+test.each([
+  ["locks/go", "example.com/locks/go"],
+  ["example.org/go", "example.org/go"],
+])("after the Go module %s is renamed, the released tests import %s", (old, imported) => {
+  const { root, tree, write, save } = repository();
+  write(`module ${old}`, "clients/go/go.mod");
+  write(`import "${old}/kit"`, GO);
+  const commit = save();
+  write("module example.com/locks/go", "clients/go/go.mod");
+  expect(assemble(tree, root, commit).released.get(GO)).toBe(`import "${imported}/kit"`);
+});
+
+test("the tree combines the committed tests with the uncommitted product", () => {
+  const { root, tree, write, save } = repository();
   const product = ["clients/go/lock.go", "clients/java/test-cluster/pom.xml"];
   write("old", ...TESTS, ...product, "src/removed.ts");
-  git("init");
-  git("add", ".");
-  const commit = String(git("write-tree")).trim();
+  const commit = save();
   write("new", ...TESTS, ...product, "src/added.ts", "clients/go/added_test.go");
   rmSync(join(root, "src/removed.ts"));
-  for (const folder of [tree, join(root, "node_modules")]) mkdirSync(folder);
 
   const versions = assemble(tree, root, commit);
   const textOf = (path: string) =>

@@ -72,6 +72,17 @@ test("tags each release and the Go modules that it contained, and only once", as
   expect(tags()).toEqual(expected);
 });
 
+test("does not tag a Go module that has been renamed or removed since the release", () => {
+  const names = () => missingTags(root).map(({ name }) => name);
+  write("clients/go/go.mod", "module example.com/locks/clients/go\n");
+  write("clients/go/otel/go.mod", "go 1.24\n");
+  commit();
+  expect(names()).toEqual(["v1.0.0", "v1.1.0", "clients/go/otel/v1.1.0"]);
+  git("rm", "clients/go/otel/go.mod");
+  commit();
+  expect(names()).toEqual(["v1.0.0", "v1.1.0"]);
+});
+
 test("keeps an annotated tag on the right commit", () => {
   git("-c", "tag.gpgSign=false", "tag", "--message=first", "v1.0.0", first);
   const before = tags();
