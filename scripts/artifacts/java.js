@@ -1,13 +1,10 @@
-// Deploys the Java libraries to a directory, and compiles a project that depends on them.
-import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+// Archives the Java libraries as a Maven repository, and compiles a project that depends on them.
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { runOrThrow } from "../test/commands.js";
 import { javaHomeOf, pathOf } from "../test/programs.js";
-
-const GROUP = "holdfast";
-const PARENT = "holdfast-parent";
-const LIBRARY_FILES = [".pom", ".jar", "-sources.jar", "-javadoc.jar"];
+import { copyBundle } from "./maven-bundle.js";
 
 const USER = `class User {
   holdfast.client.Holdfast client;
@@ -16,10 +13,10 @@ const USER = `class User {
 }
 `;
 
-/** @type {(libraries: readonly string[], version: string) => string} */
-function projectWith(libraries, version) {
+/** @type {(libraries: readonly string[], group: string, version: string) => string} */
+function projectWith(libraries, group, version) {
   const id = (/** @type {string} */ name) =>
-    `<groupId>${GROUP}</groupId><artifactId>${name}</artifactId><version>${version}</version>`;
+    `<groupId>${group}</groupId><artifactId>${name}</artifactId><version>${version}</version>`;
   const dependencies = libraries.map(name => `<dependency>${id(name)}</dependency>`);
   return `<project>
   <modelVersion>4.0.0</modelVersion>
@@ -52,18 +49,18 @@ export async function jars({ version, source, staging, scratch }) {
     ),
     "deploy",
   );
-  const modules = readdirSync(join(repository, GROUP));
-  for (const module of modules)
-    for (const ending of module === PARENT ? [".pom"] : LIBRARY_FILES) {
-      const name = `${module}-${version}${ending}`;
-      copyFileSync(join(repository, GROUP, module, version, name), join(staging, name));
-    }
+  const parent = readFileSync(join(source, "clients/java/pom.xml"), "utf8");
+  const group = /<groupId>([^<]+)/.exec(parent)?.[1] ?? "";
+  const bundle = join(scratch, "bundle");
+  const libraries = copyBundle(repository, bundle, { group, version });
+  const jar = join(javaHomeOf(pathOf("java17")), "bin/jar");
+  const zip = join(staging, `holdfast-maven-${version}.zip`);
+  await runOrThrow([jar, "--create", "--no-manifest", "--file", zip, "."], { cwd: bundle });
 
   const project = join(scratch, "user");
   mkdirSync(join(project, "src/main/java"), { recursive: true });
   writeFileSync(join(project, "src/main/java/User.java"), USER);
-  const libraries = modules.filter(module => module !== PARENT);
-  writeFileSync(join(project, "pom.xml"), projectWith(libraries, version));
+  writeFileSync(join(project, "pom.xml"), projectWith(libraries, group, version));
   // The usual local repository may contain an earlier build of the same version.
-  await maven(project, `-Dmaven.repo.local=${repository}`, "compile");
+  await maven(project, `-Dmaven.repo.local=${bundle}`, "compile");
 }

@@ -12,6 +12,7 @@ import { goModules } from "./go.js";
 import { jars } from "./java.js";
 import { tarballs } from "./npm.js";
 import { pythonPackages } from "./python.js";
+import { references } from "./references.js";
 
 /**
  * @typedef {object} Build
@@ -37,6 +38,7 @@ const STEPS = {
   "Java libraries": jars,
   "Go modules": goModules,
   "Helm chart": chart,
+  "API references": references,
 };
 
 function outOrExit() {

@@ -2,6 +2,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { runOrThrow } from "../test/commands.js";
+import { resolveLinks } from "./pypi-readme.js";
 import { checkVersion } from "./version-check.js";
 
 /**
@@ -19,6 +20,11 @@ const install = (python, ...args) =>
 
 /** @param {import("./main.js").Build} build */
 export async function pythonPackages({ version, source, staging, scratch }) {
+  if (!resolveLinks(source, version))
+    console.log(
+      "The README's links will not work on PyPI. Before you publish, add Repository to " +
+        "[project.urls] in clients/python/pyproject.toml.",
+    );
   const tools = await createVenv(join(scratch, "tools"));
   await install(tools, "--requirement", join(source, "scripts/artifacts/requirements.txt"));
   // The wheel is built from the source distribution, which shows that the latter is complete.

@@ -205,7 +205,8 @@ export function downloadNode(arch, folder) {
     throw new CannotPackage(
       `npm could not fetch ${name}. ${USE_OFFICIAL}\n${pack.stderr ?? pack.error}`,
     );
-  const [{ filename }] = JSON.parse(pack.stdout);
+  // npm 12 prints an object, and earlier versions print an array.
+  const [{ filename }] = Object.values(JSON.parse(pack.stdout));
   execFileSync("tar", ["xzf", filename, "package/bin/node", "package/LICENSE"], options);
   return join(folder, "package/bin/node");
 }

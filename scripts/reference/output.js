@@ -13,7 +13,7 @@ import {
 import { join } from "node:path";
 
 /** Marks a directory as ours. In a language's folder, it lists the generated paths. */
-const RECORD = ".holdfast-reference";
+export const RECORD = ".holdfast-reference";
 
 /**
  * Does not follow symbolic links, which may lead to the user's files.

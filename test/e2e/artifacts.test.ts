@@ -1,9 +1,11 @@
 /** `npm run artifacts`, with the real tools. The command checks each file that it builds. */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
 import { run, runOrThrow } from "../../scripts/test/commands.js";
+import { ROOT, read } from "../tidy/repository.js";
 
 /** The first run downloads the tools, and each of two executables is compressed. */
 const LIMIT_MS = 3_600_000;
@@ -14,9 +16,6 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 const artifacts = (...args: string[]) =>
   run(["npm", "run", "--silent", "artifacts", "--", ...args], { env: { NODE_OPTIONS: "" } });
 
-const library = (name: string) =>
-  [".pom", ".jar", "-sources.jar", "-javadoc.jar"].map(ending => `holdfast-${name}-V${ending}`);
-
 const EXPECTED = [
   ...["holdfast-V.tgz", "holdfast-client-V.tgz", "holdfast-chart-V.tgz"],
   ...["x64", "arm64"].flatMap(cpu => [
@@ -25,7 +24,7 @@ const EXPECTED = [
   ]),
   ...["x86_64", "aarch64"].map(cpu => `holdfast_server-V-py3-none-manylinux_${cpu}.whl`),
   ...["holdfast_client-V-py3-none-any.whl", "holdfast_client-V.tar.gz"],
-  ...["holdfast-parent-V.pom", ...["client", "junit", "spring-boot"].flatMap(library)],
+  ...["holdfast-maven-V.zip", "holdfast-reference-V.tar.gz"],
   ...["holdfast", "holdfastgocron", "holdfastotel"].map(module => `${module}-go-V.zip`),
 ];
 
@@ -45,6 +44,33 @@ test("builds every artifact with its checksum, and creates no tag", {
   const listed = readFileSync(join(out, "SHA256SUMS"), "utf8").match(/(?<=^\w{64} {2}).+/gm);
   expect(listed).toEqual(names.sort());
   expect(await runOrThrow(["git", "tag"])).toBe(tags);
+
+  const file = (part: string) => join(out, names.find(name => name.includes(part)) ?? "");
+  const pages = await runOrThrow(["tar", "-tf", file("-reference-")]);
+  for (const language of ["typescript", "python", "java"])
+    expect(pages).toContain(`/${language}/index.html\n`);
+  const bundle = await runOrThrow(["python3", "-m", "zipfile", "--list", file("-maven-")]);
+  expect(bundle).toMatch(/\/holdfast-client\/[^/]+\/holdfast-client-\S+-javadoc\.jar\.sha1 /);
+  expect(bundle).not.toMatch(/META-INF|maven-metadata/);
+});
+
+test("npm 12 installs the package from git with the manual's command", {
+  timeout: LIMIT_MS,
+}, async () => {
+  const [tools, cwd] = [join(scratch, "npm"), join(scratch, "project")];
+  const env = {
+    NODE_OPTIONS: "",
+    NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS,
+    PATH: [join(tools, "node_modules/.bin"), process.env.PATH].join(delimiter),
+  };
+  await runOrThrow(["npm", "install", "--no-audit", "--prefix", tools, "npm@12"], { env });
+  mkdirSync(cwd);
+  writeFileSync(join(cwd, "package.json"), "{}");
+  const page = read("docs/getting-started/installation.md");
+  const words = /npm install[^`]*(?= git\+)/.exec(page)?.[0].split(" ") ?? [];
+  await runOrThrow([...words, "--no-audit", `git+${pathToFileURL(ROOT)}`], { cwd, env });
+  const command = join(cwd, "node_modules/.bin/holdfast");
+  expect(await runOrThrow([command, "--version"])).toMatch(/^\d+\.\d+\.\d+/);
 });
 
 test("leaves a directory that is not empty alone", async () => {

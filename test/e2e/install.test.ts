@@ -43,7 +43,8 @@ async function pack(): Promise<ReadonlyMap<string, string>> {
   const both = ["--include-workspace-root", "--workspace", "holdfast-client"];
   const command = ["pack", "--json", "--pack-destination", folder, ...both];
   const { stdout } = await execute("npm", command, { timeout: LIMIT_MS, cwd: ROOT });
-  const made = JSON.parse(stdout) as readonly { name: string; filename: string }[];
+  // npm 12 prints an object, and earlier versions print an array.
+  const made = Object.values<{ name: string; filename: string }>(JSON.parse(stdout));
   return new Map(made.map(({ name, filename }) => [name, join(folder, filename)]));
 }
 

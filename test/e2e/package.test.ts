@@ -150,6 +150,9 @@ describe.skipIf(!canEmbed)("the package (needs Linux and a Node without libnode)
     const python = at("venv/bin/python");
     const install = ["-m", "pip", "--python", python, "install", "--no-index", "--no-deps"];
     await execute(PYTHON, [...install, "--no-compile", ...wheels.map(name => at("out", name))]);
+    const licence = `from importlib.metadata import metadata
+print(metadata("holdfast-server")["License-Expression"])`;
+    expect((await execute(python, ["-c", licence])).stdout).toBe("Apache-2.0\n");
     // pytest and websockets come from the development environment, after the installed wheels.
     const SITE = ["-c", "import site; print(site.getsitepackages()[0], end='')"];
     const site = async (program: string) => (await execute(program, SITE)).stdout;
