@@ -115,6 +115,11 @@ describe("the guarantees", () => {
     }
   });
 
+  test("are all listed in the table that begins the page", () => {
+    const rows = rowsUnder("| Guarantee | Promise | Main condition |", page);
+    expect(rows.map(([link = ""]) => /\(#(\d)-/.exec(link)?.[1])).toEqual(NUMBERED);
+  });
+
   test("are followed by a section on what is not guaranteed", () => {
     expect(page).toMatch(/^## Not guaranteed$/m);
   });
