@@ -14,6 +14,21 @@ import { codeBlock, escapeHtml } from "./html.js";
 const SENTENCE_LENGTH = 100;
 
 /**
+ * `<a id="name"></a>` keeps the address of a section that was moved or renamed, as it does on
+ * GitHub. It is the only markup that a page may contain.
+ * @type {import("marked").TokenizerAndRendererExtension}
+ */
+const FORMER_ANCHOR = {
+  name: "formerAnchor",
+  level: "inline",
+  tokenizer(source) {
+    const [raw] = /^<a id="[\w-]+"><\/a>/.exec(source) ?? [];
+    return raw === undefined ? undefined : { type: "formerAnchor", raw };
+  },
+  renderer: ({ raw }) => raw,
+};
+
+/**
  * Returns the text of tokens without markup.
  * @param {readonly Token[]} tokens
  * @returns {string}
@@ -106,7 +121,7 @@ function tableOf({ header, rows }, render, anchors) {
  * @returns {Content}
  */
 export function renderMarkdown(source, resolve) {
-  const marked = new Marked();
+  const marked = new Marked({ extensions: [FORMER_ANCHOR] });
   const tokens = marked.lexer(source);
   const { anchors, headings, passages } = outline(tokens);
   marked.use({

@@ -10,6 +10,15 @@ import { collectPages } from "./pages.js";
 const HISTORY = ["docs/CHANGELOG.md", "docs/operating/older-upgrades.md"];
 
 /**
+ * The upgrade guide ends with the notes of each release, of which only the first are current.
+ * @param {readonly import("./markdown.js").Passage[]} passages
+ */
+function withoutOldNotes(passages) {
+  const [, previous] = passages.filter(({ title }) => /^Upgrading to \d/.test(title));
+  return previous === undefined ? passages : passages.slice(0, passages.indexOf(previous));
+}
+
+/**
  * Returns the script, and the licences of the libraries in it.
  * @param {string} root
  * @returns {Promise<[address: string, content: string | Uint8Array][]>}
@@ -50,7 +59,7 @@ export async function buildSite(root, { hasWebUi }) {
   const passages = pages
     .filter(({ path }) => path !== CONTENTS && !HISTORY.includes(path) && !isInHandbook(path))
     .flatMap(page =>
-      page.passages.map(({ anchor, title, text }) => ({
+      withoutOldNotes(page.passages).map(({ anchor, title, text }) => ({
         link: `${page.address}#${anchor}`,
         page: page.title,
         title,

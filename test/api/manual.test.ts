@@ -53,6 +53,14 @@ describe("the manual's search", () => {
     expect((await answerTo("docs/guides/queues.html")).text).not.toContain('class="handbook"');
   });
 
+  test("covers the upgrade notes of only the newest release", async () => {
+    const { version } = readJson("package.json") as { version: string };
+    const named = (await passages())
+      .filter(({ link }) => link.startsWith("operating/upgrades."))
+      .flatMap(({ title }) => title.match(/\d+\.\d+\.\d+/) ?? []);
+    expect([...new Set(named)]).toEqual([version.replace("-dev", "")]);
+  });
+
   test("has the answer to a question among the first three results", async () => {
     const find = await indexPassages(await passages());
     const QUORUM = "operating/troubleshooting.html#the-cluster-is-down-lost-quorum-no-leader";
@@ -60,6 +68,13 @@ describe("the manual's search", () => {
       ["two nodes are down", QUORUM],
       ["lost quorum", QUORUM],
       ["why did my job run twice?", "operating/troubleshooting.html#a-job-ran-twice"],
+      [
+        "can an old client use a newer server?",
+        "reference/compatibility.html#older-and-newer-clients",
+      ],
+      ["which Python versions are supported?", "reference/compatibility.html#supported-runtimes"],
+      ["can I skip a version?", "operating/upgrades.html#skipping-versions"],
+      ["pause a queue", "guides/queues.html#pause-a-queue"],
       ["change log level", "reference/configuration.html#log-level"],
       ["HOLDFAST_SCHEDULED_DATE", "reference/cli.html#holdfast_scheduled_date"],
     ] as const) {
@@ -105,6 +120,14 @@ describe("the manual's links", () => {
     expect(passages.length).toBeGreaterThan(1_000);
     expect(new Set(passages.map(({ link }) => link)).size).toBe(passages.length);
     for (const { link } of passages) expect(await exists(`docs/${link}`), link).toBe(true);
+  });
+
+  test.each([
+    "operating/upgrades.html#upgrading-to-080",
+    "guides/tenants.html#autoscaling",
+    "guides/migrating-to-queues.html#differences-from-bullmq",
+  ])("to the moved section %s still work", async link => {
+    expect(await exists(`docs/${link}`)).toBe(true);
   });
 
   test("from the findings all lead to an explanation", async () => {

@@ -33,9 +33,18 @@ test("leaves out the files of a linked folder, and the settings that operators e
   expect(pages[0]?.html).toContain("\nexamples/shop\n");
 });
 
-test.each(["<kbd>a</kbd> <img src=x>", "<code> <img src=x onerror=a() ", "[a](javascript:a())"])(
-  "shows %s as text",
-  markdown => {
-    expect(pagesOf(markdown)[0]?.html.replace(/<\/?p>/g, "")).not.toContain("<");
-  },
-);
+test.each([
+  "<kbd>a</kbd> <img src=x>",
+  "<code> <img src=x onerror=a() ",
+  "[a](javascript:a())",
+  '<a id="a" onclick="a()"></a>',
+])("shows %s as text", markdown => {
+  expect(pagesOf(markdown)[0]?.html.replace(/<\/?p>/g, "")).not.toContain("<");
+});
+
+test("keeps the anchor of a moved section, and leaves it out of the searched text", () => {
+  const [page] = pagesOf('# Title\n\n<a id="first"></a>\n\nSee <a id="second"></a>there.');
+  expect(page?.html).toContain('<a id="first"></a>');
+  expect(page?.html).toContain('See <a id="second"></a>there.');
+  expect(page?.passages.map(({ text }) => text.trim())).toEqual(["See there."]);
+});

@@ -1,4 +1,5 @@
 /** Runs the code of the queue recipes with the packaged test kit, in virtual time. */
+import { once } from "node:events";
 import type { Client, Item } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import type { TestCluster } from "../../src/testing/index.js";
@@ -24,8 +25,10 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-test("every TypeScript block is a file that these tests run", () => {
-  expect(files.names.join(" ")).toBe("documents.ts progress.ts retries.ts batch.ts");
+test("every TypeScript block is a file that these tests or those of tenants run", () => {
+  expect(files.names.join(" ")).toBe(
+    "documents.ts progress.ts retries.ts batch.ts schedules.ts results.ts cancel.ts scale.ts",
+  );
   expect(blocksOf(PAGE, "ts")).toHaveLength(files.names.length);
 });
 
@@ -115,4 +118,60 @@ test.each([1, 4])("the step after %i parts is pushed once, after the last part",
   await finishPart((await pages.claim())[0]);
   expect((await books.claim({ limit: 2 })).map(item => item.value)).toEqual([batch]);
   expect(await hf.kv.get(`batches/${batch}`)).toBeFalsy();
+});
+
+test("one job pushes each daily report once, across an outage and both changes of time", async () => {
+  const { pushDue } = await load("schedules.ts");
+  const customers = [
+    { id: "berlin", tz: "Europe/Berlin", minute: 150 },
+    ...Array.from({ length: 400 }, (_, n) => ({ id: `c${n}`, tz: "Pacific/Auckland", minute: n })),
+  ];
+  const reports = hf.queue("reports");
+  await reports.configureTenants({ label: "tenant" });
+  const datesAfter = async (times: string[], count: number) => {
+    await reports.purge("all");
+    await hf.kv.delete("reports/pushed-until");
+    await hf.lock("run").run(async held => {
+      for (const time of times) {
+        const run = Object.assign(held, { scheduledAt: new Date(time) });
+        await pushDue(hf, run, customers.slice(0, count));
+      }
+    });
+    const dates = [];
+    for await (const { text } of reports.items({ tenant: "berlin" }))
+      dates.push(JSON.parse(text).date);
+    return dates;
+  };
+  // Berlin skips 02:30 on 28 March, and repeats it on 31 October.
+  expect(await datesAfter(["2027-03-28T00:59Z", "2027-03-28T01:00Z"], 1)).toEqual(["2027-03-28"]);
+  const repeated = ["00:29", "00:30", "01:00", "01:29", "01:30"].map(at => `2027-10-31T${at}Z`);
+  expect(await datesAfter(repeated, 1)).toEqual(["2027-10-31"]);
+  const outage = [
+    "2027-06-01T12:00Z",
+    "2027-06-04T12:00Z",
+    "2027-06-02T12:00Z",
+    "2027-06-04T12:00Z",
+  ];
+  expect(await datesAfter(outage, 401)).toEqual(["2027-06-02", "2027-06-03", "2027-06-04"]);
+  expect((await reports.inspect()).ready).toBe(3 * 401);
+});
+
+test("a caller receives its item's result, or a timeout", async () => {
+  const { convert, handle } = await load("results.ts");
+  await expect(convert(hf, "acme", "late", 50)).rejects.toMatchObject({ name: "TimeoutError" });
+  const stop = new AbortController();
+  const working = hf.queue("conversions").work(handle, { signal: stop.signal });
+  expect(await convert(hf, "acme", "text")).toBe("TEXT");
+  stop.abort();
+  await working;
+});
+
+test("cancelling an item stops its handler", async () => {
+  const { cancel } = await load("cancel.ts");
+  const imports = hf.queue("imports");
+  const { id } = await imports.push("file");
+  const { signal } = (await imports.claim())[0]!;
+  const aborted = once(signal, "abort");
+  expect([await cancel(hf, id), await cancel(hf, id)]).toEqual([true, false]);
+  await aborted;
 });
