@@ -345,6 +345,8 @@ tests:
       - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="yearly-overdue"}', values: "1200000x4" }
       - { series: 'holdfast_certificate_lifetime_seconds{instance="yearly-overdue"}', values: "31536000x4" }
       - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="old-release"}', values: "1200000x4" }
+      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="monthly"}', values: "1200000x4" }
+      - { series: 'holdfast_certificate_lifetime_seconds{instance="monthly"}', values: "2592000x4" }
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="HoldfastCertificateExpires"})
         eval_time: 1m
@@ -352,3 +354,4 @@ tests:
           - { labels: '{instance="overdue"}', value: 1 }
           - { labels: '{instance="yearly-overdue"}', value: 1 }
           - { labels: '{instance="old-release"}', value: 1 }
+          - { labels: '{instance="monthly"}', value: 1 }

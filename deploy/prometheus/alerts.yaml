@@ -187,11 +187,11 @@ groups:
           description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
 
       - alert: HoldfastCertificateExpires
-        # The 14 days shrink for a lifetime of less than 90 days. Nodes before 0.10.0 export no lifetime.
+        # The 14 days shrink for a lifetime of less than 28 days. Nodes before 0.10.0 export no lifetime.
         expr: >-
           holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
           unless holdfast_certificate_expiry_timestamp_seconds - time()
-          >= holdfast_certificate_lifetime_seconds * 14 / 90
+          >= (holdfast_certificate_lifetime_seconds < 28 * 86400) * 14 / 90
         labels: { severity: warning }
         annotations:
           summary: >-

@@ -1,6 +1,8 @@
 /** When a certificate's expiry is reported. deploy/prometheus/alerts.yaml repeats these numbers. */
 
 const DAY_MS = 86_400_000;
+/** From this lifetime on, a certificate keeps the full periods, on which weekly checks rely. */
+const ORDINARY_LIFETIME_MS = 28 * DAY_MS;
 const LONG_LIFETIME_MS = 90 * DAY_MS;
 
 export const CERTIFICATE_WARNING_MS = 14 * DAY_MS;
@@ -11,4 +13,4 @@ export const CERTIFICATE_CRITICAL_MS = 2 * DAY_MS;
  * otherwise be reported from the moment it is issued. An unknown lifetime counts as long.
  */
 export const warningScale = (lifetimeMs = LONG_LIFETIME_MS): number =>
-  Math.min(1, lifetimeMs / LONG_LIFETIME_MS);
+  lifetimeMs < ORDINARY_LIFETIME_MS ? lifetimeMs / LONG_LIFETIME_MS : 1;

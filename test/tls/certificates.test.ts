@@ -174,9 +174,11 @@ test("the log warns in time of the end of the CAs, which would end all connectio
       vi.useRealTimers();
     }
   };
-  // The CA ends after 40 days, so the warnings begin 13 days earlier.
-  expect(warnedIn(25)).toEqual([]);
-  expect(warnedIn(30)).toEqual([`the certificate in ${trustedCaFile} expires in 9 days; renew it`]);
+  // The CA ends after 40 days.
+  expect(warnedIn(5)).toEqual([]);
+  expect(warnedIn(20)).toEqual([
+    `the certificate in ${trustedCaFile} expires in 19 days; renew it`,
+  ]);
 });
 
 test("invalid files are refused at the start, by name", () => {

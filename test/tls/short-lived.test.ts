@@ -74,7 +74,7 @@ test("after a renewal, the log warns only about the new certificate", async () =
 });
 
 test.each([
-  [30, 0, 31, 1],
+  [25, 0, 26, 1],
   [35, 0, 40, 40],
   [35, 23, 36, 1],
 ])(

@@ -404,6 +404,7 @@ describe("the cluster", () => {
     [1, 3, ["warning"]],
     [1, 0.5, ["critical"]],
     [365, 15 * 24, []],
+    [30, 13.9 * 24, ["warning"]],
     [90, 13.9 * 24, ["warning"]],
     [90, 47, ["critical"]],
     [null, 13.9 * 24, ["warning"]],
