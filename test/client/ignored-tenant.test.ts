@@ -15,6 +15,12 @@ test.for<[string, number, (queue: Queue, id: number) => Promise<number>]>([
   ["items with a misspelt tenant", 1, queue => count(queue, { tenantId: "other" })],
   ["requeue with ids", 0, (queue, id) => queue.requeue([id])],
   ["items with a tenant", 0, queue => count(queue, { tenant: "acme", state: "dead" })],
+  ["items with an unrelated option", 0, queue => count(queue, { limit: 5 })],
+  [
+    "requeue with an undefined tenant",
+    0,
+    (queue, id) => queue.requeue([id], { tenant: undefined } as object),
+  ],
   ["items without a tenant", 0, queue => count(queue, {})],
 ])("%s causes %i warnings", async ([, warnings, call]) => {
   const warn = vi.fn();

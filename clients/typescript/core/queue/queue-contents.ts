@@ -44,7 +44,9 @@ export class QueueContents {
   async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
     const { state, group, tenant } = options;
     const { log } = this.#context;
-    log.ignoredOptions("items", options, ITEMS_OPTIONS);
+    // Released programs pass other options silently. Only a missed tenant exposes foreign items.
+    const tenants = Object.entries(options).filter(([name]) => /ten+ant/i.test(name));
+    log.ignoredOptions("items", Object.fromEntries(tenants), ITEMS_OPTIONS);
     if (tenant !== undefined) checkTenant(tenant);
     else if ("tenant" in options)
       log.once("items tenant", "items() ignores an undefined tenant, and lists all tenants' items");
@@ -57,7 +59,7 @@ export class QueueContents {
     if (which !== undefined && which !== "dead") {
       // Programs may pass a request's context as options, so a `tenant` beside ids is ignored.
       groupToChange(which, options);
-      if ("tenant" in options)
+      if (options.tenant !== undefined)
         this.#context.log.once(
           "requeue tenant",
           "requeue() ignores tenant beside item ids, and requeues the items of any tenant",

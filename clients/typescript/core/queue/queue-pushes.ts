@@ -56,7 +56,7 @@ export class QueuePushes<T> {
 
   #itemOf(value: T, own: PushOptions, shared: PushAllOptions): Fields {
     const { group = shared.group, labels = shared.labels, dedupeKey } = own;
-    const { dedupeMode = shared.dedupeMode } = own;
+    const dedupeMode = own.dedupeMode ?? shared.dedupeMode ?? undefined;
     const { dedupeMs = dedupeKey === undefined ? undefined : shared.dedupeMs } = own;
     // `delayMs` and `at` exclude each other, so an item that has either one overrides both.
     const { delayMs, at } = own.delayMs === undefined && own.at === undefined ? shared : own;
