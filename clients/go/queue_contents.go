@@ -25,7 +25,7 @@ type StoredItem struct {
 // A ListedItem is a [StoredItem] with further details.
 type ListedItem struct {
 	StoredItem
-	DedupeKey string        // empty unless the item holds its key
+	DedupeKey string        // the key that the item holds; listings show only keys with a mode
 	Priority  string        // "high", "normal" or "low", or empty in a queue without priorities
 	DueIn     time.Duration // the time until the item's delay or claim expires, or 0
 }

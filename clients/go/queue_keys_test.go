@@ -73,7 +73,7 @@ func TestPrioritiesAndExpiryAreTurnedOnAndOff(t *testing.T) {
 	wantEqual(t, "the levels of a plain queue", defaults.Priorities, nil)
 	check(queue.Configure(ctx, PriorityLabel("level"), KeepDead(time.Hour)))
 	must(queue.PushAll(ctx, []int{1, 2}, Labels(map[string]string{"level": "low"})))
-	must(queue.Push(ctx, 3, Labels(map[string]string{"level": "HIGH"}), Dedupe("k", 0)))
+	must(queue.Push(ctx, 3, Labels(map[string]string{"level": "HIGH"}), DedupeUntilFinished("k", 0)))
 	info := must(queue.Inspect(ctx))
 	levels := info.Priorities
 	wantEqual(t, "the levels", fmt.Sprint(levels.High.Ready, levels.Normal.Ready, levels.Low.Ready), "1 0 2")

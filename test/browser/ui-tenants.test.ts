@@ -108,7 +108,9 @@ test("a queue shows its priorities, its expiry and the keys of its items", async
   await hf.call("queue.configure", { name, priorityLabel: "level", keepDeadMs: 600_000 });
   await push(name, "acme", 2);
   const labels = { customer: "acme", level: "high" };
-  const { id } = await hf.queue(name).push("report", { labels, dedupeKey: "doc-7" });
+  const { id } = await hf
+    .queue(name)
+    .push("report", { labels, dedupeKey: "doc-7", dedupeMode: "replace" });
   await open(`?queue=${name}`);
   for (const part of ["Label: level", "expire after 10 min", "key doc-7", "high priority"])
     await shows("main", part);

@@ -40,7 +40,7 @@ const PASSING = new Set([
 /** The time since the last keep-alive is known only to the running leader, and is not stored. */
 const NOT_STORED = "aliveMs";
 /** A release to which this version rolls back does not report these fields. */
-const ADDED = new Set(["claimable", "crashes", "outcomes", "dedupeKey"]);
+const ADDED = new Set(["claimable", "crashes", "outcomes"]);
 
 /** Without those fields, and only with fields that the release had: later ones are additions. */
 export function likeThen(now: unknown, then: unknown): unknown {

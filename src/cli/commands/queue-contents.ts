@@ -127,7 +127,7 @@ export function items(): Command {
     .option("--group <name>", "only the items of this group", groupName)
     .option("--tenant <name>", "only the items of this tenant", oneTenant)
     .option("--dead", "only dead items, which have used up their attempts")
-    .option("--show-keys", "add a column with the dedupe keys")
+    .option("--show-keys", "add a column with the dedupe keys that have a mode")
     .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
   return action<ItemsOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {

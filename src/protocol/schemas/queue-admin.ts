@@ -269,7 +269,9 @@ export const ListedItem = record({
   value: Value,
   group: Type.Optional(Group),
   labels: Type.Optional(Labels),
-  dedupeKey: Type.Optional(text("The item's dedupe key, for as long as the item holds it.")),
+  dedupeKey: Type.Optional(
+    text("The dedupe key that the item holds. Listings show only keys with a mode."),
+  ),
   priority: Type.Optional(
     Type.Union([Type.Literal("high"), Type.Literal("normal"), Type.Literal("low")], {
       description: "The level that the item got at its push. Present in queues with priorities.",

@@ -59,7 +59,13 @@ test("priorities and expiry are turned on, shown and turned off", async () => {
   const { settings: defaults } = await post("inspect", { name });
   await queue("configure", name, "--priority-label=level", "--keep-dead=1h");
   expect(await queue("configure", name)).toMatchObject(printed(/keepDeadMs +3600000/));
-  await post("push", { name, value: "v", dedupeKey: "k", labels: { level: "High" } });
+  await post("push", {
+    name,
+    value: "v",
+    dedupeKey: "k",
+    dedupeMode: "replace",
+    labels: { level: "High" },
+  });
   expect(await queue("items", name, "--show-keys")).toMatchObject(printed(/ high +k +level=High/));
   expect(await queue("inspect", name)).toMatchObject(
     printed(/ready: 1 high, 0 normal.*\nhigh +1 /s),

@@ -254,7 +254,7 @@ export interface StoredItem {
   readonly text: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly group?: string;
-  /** Present while the item holds its dedupe key. */
+  /** Present while the item holds its dedupe key. Listings show only keys with a mode. */
   readonly dedupeKey?: string;
   /** Present in a queue with priorities. */
   readonly priority?: "high" | "normal" | "low";

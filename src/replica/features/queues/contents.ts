@@ -65,7 +65,7 @@ const NO_TENANT_LABEL: Refusal = {
 
 export const find = reading<"queue.find">(({ core }, { name, dedupeKey }) => {
   const item = findItem(core.machine.state, name, dedupeKey);
-  return item === undefined ? {} : { item: itemViewer(core, name)(item) };
+  return item === undefined ? {} : { item: { ...itemViewer(core, name)(item), dedupeKey } };
 });
 
 const pageView = (
@@ -84,10 +84,13 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
   const hasPriorities = viewPriorities(state, name) !== null;
   return item => {
     const { id, dedupeKey } = item;
-    const holdsKey = dedupeKey !== "" && state.workQueues.takenKey(queue, dedupeKey)?.id === id;
+    const key = dedupeKey === "" ? undefined : state.workQueues.takenKey(queue, dedupeKey);
+    // Released programs push a listed item's fields again, and a key would make that push a
+    // duplicate. Those programs use no mode, so only keys with a mode are listed.
+    const isListed = key?.id === id && key.untilFinished === true;
     return Object.assign(
       itemView(core, item),
-      holdsKey ? { dedupeKey } : {},
+      isListed ? { dedupeKey } : {},
       hasPriorities ? { priority: priorityOf(item) } : {},
     );
   };

@@ -45,3 +45,13 @@ test("a listing shows a key only for its holder, and levels only with priorities
   expect(s.result(client.call("queue.cancel", keyed))).toEqual({ outcome: "notFound" });
   expect(s.result(client.call("queue.find", keyed))).toEqual({});
 });
+
+test("a listing omits a key without a mode, so a copy of the listed item is no duplicate", () => {
+  const s = new Cluster(3);
+  s.loop.advance(1_000);
+  const client = s.client();
+  s.result(client.call("queue.push", { ...keyed, value: "" }));
+  const { items } = s.result(client.call("queue.items", { name }));
+  expect(items.map(one => one.dedupeKey)).toEqual([undefined]);
+  expect(s.result(client.call("queue.find", keyed)).item?.dedupeKey).toBe("k");
+});

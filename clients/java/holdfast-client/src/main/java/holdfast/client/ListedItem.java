@@ -97,7 +97,7 @@ public final class ListedItem<T> {
     return fields.duration("dueInMs");
   }
 
-  /** Returns the dedupe key, while the item holds it. */
+  /** Returns the dedupe key, while the item holds it. Listings show only keys with a mode. */
   public Optional<String> dedupeKey() {
     return fields.optionalText("dedupeKey");
   }
