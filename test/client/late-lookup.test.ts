@@ -6,6 +6,7 @@ import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocketServer } from "ws";
 import type { WireEvents } from "../../clients/typescript/core/index.js";
 import { encodeFrame } from "../../clients/typescript/core/protocol/codec.js";
+import { connect } from "../../clients/typescript/node/index.js";
 import { lookupFor } from "../../clients/typescript/node/lookup.js";
 import { nodePlatform } from "../../clients/typescript/node/platform.js";
 import { Cluster, watchFate } from "./cluster.js";
@@ -46,6 +47,25 @@ describe("Node's platform", () => {
     expect(await addressOf("a.test", decline)).toBe("127.0.0.4");
   });
 
+  test("offers the earlier addresses again until the client needs them", async () => {
+    const { answer } = heldLookups();
+    await Promise.all([addressOf("d.test"), answer("127.0.0.1")]);
+    const over = vi.fn(() => null);
+    void addressOf("d.test", over);
+    let offers = 0;
+    expect(await addressOf("d.test", known => (++offers < 3 ? [] : known))).toBe("127.0.0.1");
+    expect(over).toHaveBeenCalledOnce();
+  });
+
+  test("uses a `warn` that a test has replaced after `connect`", async () => {
+    vi.spyOn(nodePlatform, "dial").mockReturnValue({ send: () => {}, close: () => {} });
+    const client = connect("e.test:1");
+    const warn = vi.spyOn(nodePlatform, "warn").mockImplementation(() => {});
+    watchFate(client.queue("q").push(1, { group: "" }));
+    await client.close();
+    expect(warn.mock.calls[0]?.[0]).toContain("empty group");
+  });
+
   let moves = 0;
   test.each([
     { result: "127.0.0.1", next: "an echo", redial: "127.0.0.1", lookups: 3 },
@@ -81,14 +101,13 @@ describe("Node's platform", () => {
     },
   );
 
-  test("resolves the names of other endpoints in advance, one at a time", async () => {
+  test("resolves only unknown names in advance", async () => {
     const { answer, names } = heldLookups();
-    const hosts = ["127.0.0.1", "[::1]", "b.test", "c.test"];
-    nodePlatform.expectDials?.(hosts.map(host => `ws://${host}:1/v1/ws`));
-    expect(names()).toEqual([]);
-    await expect.poll(names, { timeout: 30_000 }).toEqual(["b.test"]);
-    await answer("127.0.0.2");
-    await expect.poll(names, { timeout: 30_000 }).toEqual(["b.test", "c.test"]);
+    const prepare = (host: string) => nodePlatform.prepareDial?.(`ws://${host}:1/v1/ws`);
+    await Promise.all([prepare("b.test"), answer("127.0.0.2")]);
+    await Promise.all([prepare("c.test"), answer({ code: "EAI_AGAIN" })]);
+    await Promise.all(["127.0.0.1", "[::1]", "b.test"].map(prepare));
+    expect(names()).toEqual(["b.test", "c.test"]);
     expect(await addressOf("b.test")).toBe("127.0.0.2");
   });
 });
@@ -97,9 +116,8 @@ describe("the client", () => {
   const SLOW_MS = 2000;
   type Stranger = (events: WireEvents, cluster: Cluster) => void;
 
-  /** Each lookup takes `SLOW_MS`. `stranger` is a server that has taken over the earlier address. */
-  async function holderWithSlowLookups(stranger?: Stranger) {
-    const cluster = new Cluster();
+  /** `stranger` is a server that has taken over the earlier address. */
+  function slowLookups(cluster: Cluster, lookupMs: number, stranger?: Stranger): void {
     const { dial, after } = cluster.platform;
     vi.spyOn(cluster.platform, "dial").mockImplementation((url, events) => {
       let wire: ReturnType<typeof dial> | undefined;
@@ -109,13 +127,29 @@ describe("the client", () => {
         else wire = dial(url, events);
       };
       events.onLookup?.();
-      let cancel = after(100, () => {
-        if (events.onLateLookup?.(["earlier"]).length) reach("earlier");
-        else cancel = after(SLOW_MS - 100, () => reach("current"));
-      });
+      const wait = (leftMs: number) =>
+        after(100, () => {
+          if (leftMs <= 100) reach("current");
+          else if (events.onLateLookup?.(["earlier"])?.length) reach("earlier");
+          else cancel = wait(leftMs - 100);
+        });
+      let cancel: () => void = wait(lookupMs);
       return { send: frame => wire?.send(frame), close: () => (wire ? wire.close() : cancel()) };
     });
-    const client = cluster.connect();
+  }
+
+  /** The client's lease is so short that any late lookup endangers it. */
+  function connectWithShortLease(cluster: Cluster) {
+    const ttlMs = 5_000;
+    cluster.scripts["lease.keepalive"] = one =>
+      one.ok({ leases: [{ lease: "a1", ttlMs, remainingMs: ttlMs }], stamp: one.params.stamp });
+    return cluster.connect({ ttlMs, marginMs: 100, preferredEndpoints: "node0:2379" });
+  }
+
+  async function holderWithSlowLookups(stranger?: Stranger) {
+    const cluster = new Cluster();
+    slowLookups(cluster, SLOW_MS, stranger);
+    const client = connectWithShortLease(cluster);
     const held = watchFate(client.lock("a").acquire());
     await cluster.advance(SLOW_MS - 1);
     expect(cluster.node.hellos, "a first connection waits for its lookup").toHaveLength(0);
@@ -128,16 +162,68 @@ describe("the client", () => {
     [60_000, 1_000, 1_000],
     [5_000, 200, 500],
     [1_000, 100, 100],
-  ])("with a TTL of %i ms waits %i to %i ms for a lookup", async (ttlMs, least, most) => {
+  ])(
+    "with a TTL of %i ms regards a lookup as late after %i to %i ms",
+    async (ttlMs, least, most) => {
+      const cluster = new Cluster();
+      watchFate(cluster.connect({ ttlMs }).lock("a").acquire());
+      await cluster.advance(10);
+      const dial = vi.spyOn(cluster.platform, "dial");
+      cluster.node.connection.cut();
+      await cluster.advance(300);
+      const waitMs = dial.mock.lastCall?.[1].lookupLateAfterMs;
+      expect(waitMs).toBeGreaterThanOrEqual(least);
+      expect(waitMs).toBeLessThanOrEqual(most);
+      await cluster.close();
+    },
+  );
+
+  test("waits for the lookup if it has no lease", async () => {
     const cluster = new Cluster();
-    watchFate(cluster.connect({ ttlMs }).lock("a").acquire());
-    await cluster.advance(10);
-    const dial = vi.spyOn(cluster.platform, "dial");
+    const client = cluster.connect();
+    watchFate(client.call("cluster.status", {}));
+    await cluster.advance(2000);
+    const earlier = vi.fn();
+    slowLookups(cluster, 5000, earlier);
     cluster.node.connection.cut();
-    await cluster.advance(300);
-    const waitMs = dial.mock.lastCall?.[1].lookupLateAfterMs;
-    expect(waitMs).toBeGreaterThanOrEqual(least);
-    expect(waitMs).toBeLessThanOrEqual(most);
+    const status = watchFate(client.call("cluster.status", {}));
+    await cluster.advance(5500);
+    expect(status.value).toBeDefined();
+    expect(earlier).not.toHaveBeenCalled();
+    await cluster.close();
+  });
+
+  test.each([
+    { ttlMs: 15_000, marginMs: 3_000, untilMs: 6_850 },
+    { ttlMs: 12_000, marginMs: 1_000, untilMs: 5_880 },
+    // This wait outlasts several attempts.
+    { ttlMs: 300_000, marginMs: 3_000, untilMs: 194_000 },
+  ])("waits until a lease of $ttlMs ms is in danger", async ({ untilMs, ...options }) => {
+    const cluster = new Cluster();
+    const held = watchFate(cluster.connect(options).lock("a").acquire());
+    await cluster.advance(2000);
+    slowLookups(cluster, Number.POSITIVE_INFINITY);
+    cluster.node.connection.cut();
+    await cluster.advance(untilMs - 2200);
+    expect(cluster.node.hellos).toHaveLength(1);
+    await cluster.advance(400);
+    expect(cluster.node.hellos.length).toBeGreaterThan(1);
+    await cluster.advance(options.ttlMs);
+    expect(held.value?.signal.aborted).toBe(false);
+    await cluster.close();
+  });
+
+  test("does not leave a healthy connection for an earlier address", async () => {
+    const cluster = new Cluster(2);
+    cluster.node.isDown = true;
+    watchFate(connectWithShortLease(cluster).lock("a").acquire());
+    await cluster.advance(1000);
+    const earlier = vi.fn();
+    slowLookups(cluster, SLOW_MS, earlier);
+    cluster.node.isDown = false;
+    await cluster.advance(60_000);
+    expect(earlier).not.toHaveBeenCalled();
+    expect(cluster.node.connection.isOpen).toBe(true);
     await cluster.close();
   });
 
@@ -174,16 +260,59 @@ describe("the client", () => {
     expect(stranger).toHaveBeenCalledTimes(2);
     await cluster.close();
   });
+});
 
-  test.each([false, true])("announces its addresses (discover: %s)", async discover => {
+describe("lookups in advance", () => {
+  /** Each lookup takes 6 s. */
+  function preparingCluster() {
     const cluster = new Cluster(2);
-    const expectDials = vi.fn();
-    cluster.platform.expectDials = expectDials;
-    const members = [{ name: "new", role: "voter", clientUrls: ["http://new.test:1"] }];
-    cluster.scripts["cluster.status"] = one => one.ok({ clusterId: "1", state: "ready", members });
-    watchFate(cluster.connect({ discover }).lock("a").acquire());
-    await cluster.advance(10);
-    expect(expectDials.mock.lastCall?.[0]).toHaveLength(discover ? 3 : 2);
+    const { after } = cluster.platform;
+    const prepareDial = vi.fn(() => new Promise<void>(resolve => after(6000, resolve)));
+    Object.assign(cluster.platform, { prepareDial });
+    return { cluster, prepareDial };
+  }
+
+  test.each([false, true])(
+    "start late, and run once and in turn (discover: %s)",
+    async discover => {
+      const { cluster, prepareDial } = preparingCluster();
+      const members = [{ name: "new", role: "voter", clientUrls: ["http://new.test:1"] }];
+      cluster.scripts["cluster.status"] = one =>
+        one.ok({ clusterId: "1", state: "ready", members });
+      watchFate(cluster.connect({ discover, ttlMs: 3000 }).lock("a").acquire());
+      await cluster.advance(3900);
+      expect(prepareDial).not.toHaveBeenCalled();
+      await cluster.advance(5000);
+      expect(prepareDial).toHaveBeenCalledOnce();
+      await cluster.advance(30_000);
+      expect(prepareDial).toHaveBeenCalledTimes(discover ? 3 : 2);
+      await cluster.close();
+    },
+  );
+
+  test("run only while the client has a lease", async () => {
+    const { cluster, prepareDial } = preparingCluster();
+    const client = cluster.connect();
+    watchFate(client.call("cluster.status", {}));
+    await cluster.advance(30_000);
+    expect(prepareDial).not.toHaveBeenCalled();
+    const session = client.session();
+    watchFate(session.lock("a").acquire());
+    await cluster.advance(6000);
+    watchFate(session.close());
+    await cluster.advance(30_000);
+    expect(prepareDial).toHaveBeenCalledOnce();
     await cluster.close();
+  });
+
+  test("do not start once `close` has been called", async () => {
+    const { cluster, prepareDial } = preparingCluster();
+    const client = cluster.connect();
+    // The function keeps the lease alive during the close.
+    watchFate(client.lock("a").run(() => new Promise(() => {})));
+    await cluster.advance(4900);
+    watchFate(client.close());
+    await cluster.advance(30_000);
+    expect(prepareDial).not.toHaveBeenCalled();
   });
 });

@@ -155,6 +155,9 @@ class ClientImpl implements Client {
     });
     this.#placement = new Placement(platform, this.#link, this.#requests, linkOptions.urls);
     this.#keepAlive = new LeaseKeepAlive(platform, this.#requests, this.#link.policy);
+    // A running lookup delays the process's exit, so a short program makes none in advance.
+    this.#keepAlive.onLongRunning = () =>
+      this.#link.prepare(() => this.#closing === null && this.#keepAlive.size > 0);
     this.#requests.onLost = event => this.#keepAlive.onEvent(event);
     this.#service.attach(this.#link, this.#requests);
     const { owner = platform.owner?.(), labels } = options;

@@ -36,13 +36,13 @@ export interface WireEvents {
   choose?(addresses: readonly string[]): string | null;
   /** A lookup of the host name has begun. It ends with `choose` or `onClose`. */
   onLookup?(): void;
-  /** The time after which the platform calls `onLateLookup`. */
+  /** The time after which the platform first calls `onLateLookup`. */
   readonly lookupLateAfterMs?: number;
   /**
    * The lookup is late. Returns which of the name's earlier addresses may replace its result. If
-   * the list is empty, the platform keeps waiting.
+   * the list is empty, the platform keeps waiting and calls again soon. Null stops the calls.
    */
-  onLateLookup?(known: readonly string[]): readonly string[];
+  onLateLookup?(known: readonly string[]): readonly string[] | null;
   /** The TCP connection is established. Platforms that cannot observe this never call it. */
   onReached?(): void;
   /** The connection is open and uses the subprotocol `holdfast.v1.msgpack`. */
@@ -107,8 +107,8 @@ export interface Platform {
   below(bound: number): number;
   /** Connects to `url` (`ws://host:port/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
-  /** Announces URLs that a reconnect may dial, so that their names can be resolved in advance. */
-  expectDials?(urls: readonly string[]): void;
+  /** Resolves the name in a URL that a reconnect may dial. Never rejects. */
+  readonly prepareDial?: ((url: string) => Promise<void>) | undefined;
   /** True if the user has configured TLS. Endpoints without a scheme then use TLS. */
   readonly hasTlsOptions?: boolean;
   /** If this method is absent, both facts are assumed to be false. */

@@ -3,7 +3,12 @@ import { connectArguments, type Endpoints } from "../core/connection/connect-arg
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
 import { withCredentials } from "./credentials.js";
-import { allowingStandby, defaultPlatform, platformWith } from "./platform.js";
+import {
+  allowingStandby,
+  defaultPlatform,
+  platformWith,
+  withoutAdvanceLookups,
+} from "./platform.js";
 import { checkTls, tlsFromVariables } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
@@ -30,6 +35,13 @@ export interface ConnectOptions extends PlainOptions {
    * @internal
    */
   readonly allowStandby?: boolean;
+  /**
+   * False in the `holdfast` command, whose thread pool is never busy. This option is not part of
+   * the public API.
+   *
+   * @internal
+   */
+  readonly advanceLookups?: boolean;
 }
 
 /**
@@ -51,6 +63,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,
     allowStandby = false,
+    advanceLookups = true,
     discover = process.env.HOLDFAST_DISCOVER ?? false,
     // The variable refers to the endpoints in the environment, which the caller may have replaced.
     preferredEndpoints = (endpoints === undefined && process.env.HOLDFAST_PREFERRED_ENDPOINTS) ||
@@ -58,7 +71,8 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     ...others
   } = Object(options) as ConnectOptions;
   if (tls !== undefined) checkTls(tls);
-  const platform = tls === undefined ? defaultPlatform() : platformWith(tls);
+  const base = tls === undefined ? defaultPlatform() : platformWith(tls);
+  const platform = advanceLookups ? base : withoutAdvanceLookups(base);
   const isObject = typeof options === "object" && options !== null;
   const known = isObject
     ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)

@@ -2,9 +2,9 @@
  * Lets the client choose among a name's addresses. TLS and the `Host` header keep the name.
  *
  * The system's resolver runs in Node's thread pool, where a lookup can wait behind the
- * application's work for longer than a lease lasts. A late lookup is therefore replaced by the
- * name's previous result. Operators move clients to another cluster by changing a name, so such a
- * connection lasts only until the lookup contradicts it.
+ * application's work for longer than a lease lasts. To save a lease, the client may therefore
+ * replace a late lookup with the name's previous result. Operators move clients to another cluster
+ * by changing a name, so such a connection lasts only until the lookup contradicts it.
  */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
@@ -15,8 +15,7 @@ import type { WireEvents } from "../core/index.js";
 /** These are the real timers even in tests with fake timers. */
 const { clearTimeout, setTimeout } = timers;
 
-/** A running lookup delays the process's exit, so a short command makes no lookup in advance. */
-const ADVANCE_AFTER_MS = 1_000;
+const OFFER_EVERY_MS = 100;
 /** This time covers the longest wait before a reconnect. */
 const CORRECTION_MS = 3_000;
 const MAX_KNOWN_NAMES = 1_000;
@@ -63,11 +62,14 @@ function sharedLookup(host: string, options: LookupOptions): Promise<LookupAddre
 
 const timelyResult = (host: string, lookup: Promise<LookupAddress[]>, events: WireEvents) =>
   new Promise<LookupAddress[]>((resolve, reject) => {
-    const timer = setTimeout(() => {
+    const offer = (): void => {
       const earlier = known.get(host) ?? [];
-      const usable = events.onLateLookup?.(earlier.map(({ address }) => address)) ?? [];
+      const usable = events.onLateLookup?.(earlier.map(({ address }) => address));
+      if (!usable) return;
       if (usable.length > 0) resolve(earlier.filter(({ address }) => usable.includes(address)));
-    }, events.lookupLateAfterMs);
+      else timer = setTimeout(offer, OFFER_EVERY_MS);
+    };
+    let timer = setTimeout(offer, events.lookupLateAfterMs);
     lookup.finally(() => clearTimeout(timer)).then(resolve, reject);
   });
 
@@ -98,17 +100,11 @@ function nameIn(url: string): string | null {
   return hostname.startsWith("[") || isIP(hostname) !== 0 ? null : hostname;
 }
 
-/**
- * Resolves the names that have no known addresses, so that a failover can reach a node that the
- * client has never dialled. Uses one thread at a time, and lets the process exit between lookups.
- */
-export async function lookUpInAdvance(urls: readonly string[]): Promise<void> {
-  const names = urls.flatMap(url => nameIn(url) ?? []).filter(name => !known.has(name));
-  for (const [at, name] of [...new Set(names)].entries()) {
-    await pause(at === 0 ? ADVANCE_AFTER_MS : 0);
-    // A connection attempt reports the failure if the name is ever needed.
-    if (!known.has(name)) await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
-  }
+/** Resolves the URL's name, unless the name has known addresses. */
+export async function lookUpInAdvance(url: string): Promise<void> {
+  const name = nameIn(url);
+  // A connection attempt reports the failure if the name is ever needed.
+  if (name !== null && !known.has(name)) await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
 }
 
 /** `onOutdated` is called if a late lookup shows that the name has lost the dialled address. */

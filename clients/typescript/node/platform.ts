@@ -179,7 +179,7 @@ export const nodePlatform: Platform = {
   below: bound => randomInt(bound),
   dial: (url, events) =>
     scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, false)),
-  expectDials: urls => void scopes.empty(() => lookUpInAdvance(urls)),
+  prepareDial: url => scopes.empty(() => lookUpInAdvance(url)),
   owner: defaultOwner,
   ...(process.stderr.isTTY === true
     ? { notice: (message: string) => void process.stderr.write(`holdfast: ${message}\n`) }
@@ -191,19 +191,26 @@ export const nodePlatform: Platform = {
     }),
 };
 
+/** Inherits instead of copying, because a test may replace a member of `base` after `connect`. */
+const overriding = (base: Platform, members: Partial<Platform>): Platform =>
+  Object.setPrototypeOf(members, base);
+
 const unwrappedDial = nodePlatform.dial;
 
 /** Reuses the memory of sent frames. `nodePlatform` must not, because a wrapper may keep them. */
-export const defaultPlatform = (): Platform => ({
-  ...nodePlatform,
-  dial: (url, events) =>
-    nodePlatform.dial === unwrappedDial
-      ? scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, true))
-      : nodePlatform.dial(url, events),
-});
+export const defaultPlatform = (): Platform =>
+  overriding(nodePlatform, {
+    dial: (url, events) =>
+      nodePlatform.dial === unwrappedDial
+        ? scopes.empty(() => dial(url, events, { options: {}, haveWorked: false }, true))
+        : nodePlatform.dial(url, events),
+  });
+
+export const withoutAdvanceLookups = (platform: Platform): Platform =>
+  overriding(platform, { prepareDial: undefined });
 
 /** Returns a platform whose handshakes a standby accepts. */
-export const allowingStandby = (platform: Platform): Platform => ({
-  ...platform,
-  dial: (url, events) => platform.dial(`${url}?${ALLOW_STANDBY}`, events),
-});
+export const allowingStandby = (platform: Platform): Platform =>
+  overriding(platform, {
+    dial: (url, events) => platform.dial(`${url}?${ALLOW_STANDBY}`, events),
+  });

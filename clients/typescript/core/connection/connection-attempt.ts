@@ -27,6 +27,8 @@ export interface AttemptTarget {
   readonly defersHello: boolean;
   readonly known: KnownAddresses;
   readonly lookupLateAfterMs: number;
+  /** Returns whether waiting any longer for a lookup would endanger a lease. */
+  isUrgent(): boolean;
 }
 
 export interface HelloFields {
@@ -197,7 +199,8 @@ export class ConnectionAttempt {
       onLookup: () => this.#beginStep("the name was not resolved"),
       lookupLateAfterMs: this.target.lookupLateAfterMs,
       onLateLookup: known => {
-        this.#unconfirmed = this.#isOver ? [] : this.target.known.usable(known);
+        if (this.#isOver) return null;
+        if (this.target.isUrgent()) this.#unconfirmed = this.target.known.usable(known);
         return this.#unconfirmed;
       },
       choose: addresses => {

@@ -9,6 +9,9 @@ import type { LinkOptions, LinkOwner } from "./link-types.js";
 import type { Policy } from "./policy.js";
 import { Renewal } from "./renewal.js";
 
+/** The least time for several attempts, of which the first may reach a frozen node. */
+const ATTEMPTS_MS = 5_000;
+
 export class Dialler {
   readonly #home: number;
   readonly #platform: Platform;
@@ -17,6 +20,9 @@ export class Dialler {
   readonly #policy: Policy;
   readonly #tokens = new SharedRequest<string>();
   readonly #known = new KnownAddresses();
+  /** A name that fails to resolve in advance is not retried until the next connection. */
+  readonly #prepared = new Set<string>();
+  #isPreparing = false;
 
   constructor(platform: Platform, policy: Policy, options: LinkOptions, owner: LinkOwner) {
     const { preferred, urls } = options;
@@ -49,11 +55,32 @@ export class Dialler {
     return [...new Set([...first.filter(at => at !== last && all.includes(at)), ...all])];
   }
 
-  /** Prepares for the next reconnect, which must not depend on a lookup. */
   connected(clusterId: string): void {
-    const { book, urls } = this.#options;
     this.#known.connected(clusterId);
-    this.#platform.expectDials?.(book?.currentUrls ?? urls);
+    this.#prepared.clear();
+  }
+
+  /**
+   * Resolves the endpoints' names, so that a failover can reach a node that the client has never
+   * dialled. A lookup occupies a thread and cannot be cancelled, so only one runs at a time.
+   */
+  async prepare(isWanted: () => boolean): Promise<void> {
+    if (this.#isPreparing) return;
+    this.#isPreparing = true;
+    const { book, urls } = this.#options;
+    for (const url of book?.currentUrls ?? urls) {
+      if (this.#prepared.has(url) || !isWanted()) continue;
+      this.#prepared.add(url);
+      await this.#platform.prepareDial?.(url);
+    }
+    this.#isPreparing = false;
+  }
+
+  /** A lease's remaining time ends when its signal fires, so it excludes the safety margin. */
+  get #isLeaseInDanger(): boolean {
+    const reserveMs = Math.max(this.#policy.stretch(ATTEMPTS_MS), this.#owner.shortestTtlMs() / 3);
+    // Without a lease, both sides are infinite.
+    return this.#owner.leaseLeftMs() < reserveMs;
   }
 
   /** Returns an order that starts at a random other endpoint and ends with `left`. */
@@ -100,6 +127,7 @@ export class Dialler {
       defersHello: isMove,
       known: this.#known,
       lookupLateAfterMs,
+      isUrgent: () => !isMove && this.#isLeaseInDanger,
     };
     return new ConnectionAttempt(this.#platform, target, hello, owner);
   }

@@ -112,7 +112,6 @@ export class Discovery {
         skipped.push(`skipped the address ${JSON.stringify(text)} of member ${name}: ${address}`);
     }
     this.book.learn(clusterId, usable, at);
-    this.#platform.expectDials?.(this.book.currentUrls);
     this.#report(skipped);
     if (this.book.home !== home) this.#owner.onNewHome();
   }

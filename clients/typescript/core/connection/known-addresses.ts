@@ -1,6 +1,6 @@
 /**
- * Returns how long to wait for a lookup. A working resolver should win, because its result is
- * current, but a lease must have time for several attempts.
+ * Returns how long to wait for a lookup even if a lease is in danger. A working resolver should
+ * win, because its result is current, but the lease must have time for several attempts.
  */
 export const lookupPatienceMs = (leaseLeftMs: number): number =>
   Math.min(Math.max(leaseLeftMs / 10, 100), 1_000);

@@ -108,6 +108,11 @@ export class Link {
     return this.isLoggingIn ? LOGIN_PENDING : describeFailures(this.#failures);
   }
 
+  /** See {@link Dialler.prepare}. */
+  prepare(isWanted: () => boolean): void {
+    void this.#dialler.prepare(isWanted);
+  }
+
   /** Starts connecting if the link is idle. */
   want(): void {
     if (this.#state !== "down") return;

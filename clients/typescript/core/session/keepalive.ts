@@ -28,8 +28,12 @@ const SOON = 1 / 12;
  * the newest stamp, so the holder loses 1 % of that stamp's age.
  */
 const STAMP_EVERY_MS = 10_000;
+/** With the default TTL, this time has passed at the first keep-alive. */
+const LONG_RUNNING_MS = 4_000;
 
 export class LeaseKeepAlive {
+  /** Called repeatedly while there are leases, starting 4 to 10 s after the first lease. */
+  onLongRunning: () => void = nothing;
   readonly #platform: Platform;
   readonly #requests: Requests;
   readonly #policy: Policy;
@@ -37,6 +41,7 @@ export class LeaseKeepAlive {
   readonly #deadlines: DeadlineTimer;
   /** When the newest keep-alive for any lease was sent, or the first lease was requested. */
   #stampedAtMs = Number.NEGATIVE_INFINITY;
+  #firstLeaseAtMs: number | undefined;
 
   constructor(platform: Platform, requests: Requests, policy: Policy) {
     this.#platform = platform;
@@ -76,6 +81,7 @@ export class LeaseKeepAlive {
   }
 
   add(lease: Lease): void {
+    this.#firstLeaseAtMs ??= this.#platform.monotonicMs();
     if (this.#leases.size === 0) this.#stampedAtMs = lease.keptAliveAtMs;
     this.#leases.set(lease.id, lease);
     this.#requests.noteLease(lease.id);
@@ -272,6 +278,7 @@ export class LeaseKeepAlive {
     if (nowMs >= this.#stampedAtMs + STAMP_EVERY_MS && this.#requests.isConnected)
       this.#keepAlive([...this.#leases.values()].filter(isWaitedOn));
     for (const lease of this.#leases.values()) this.#plan(lease, nowMs);
+    if (nowMs - (this.#firstLeaseAtMs ?? nowMs) >= LONG_RUNNING_MS) this.onLongRunning();
     return Number.POSITIVE_INFINITY;
   }
 
