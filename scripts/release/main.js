@@ -1,13 +1,16 @@
 // `npm run release -- VERSION`. See "Making a release" in CONTRIBUTING.md.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { nextRecord, RECORD } from "../public-names/record.js";
 import { ROOT, run } from "../test/commands.js";
+import { setUp } from "../test/programs.js";
+import { FOR_PUBLIC_NAMES } from "../test/suites.js";
 import { moveTo } from "./checkout.js";
 import { isDevelopment } from "./versions.js";
 
 const USAGE = `Usage:
-  npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data
+  npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data and names
   npm run release -- X.Y.Z-dev   open the next development version, or change its number
 
 Both forms only change files. They do not commit, tag, push or publish.`;
@@ -19,13 +22,24 @@ async function step(title, args, env = {}) {
   if (!ok) throw new Error(`could not ${title}; see the output above`);
 }
 
+async function publicNames() {
+  console.log("== list the public names");
+  for (const name of FOR_PUBLIC_NAMES) {
+    const problem = await setUp(name);
+    if (problem !== null) throw new Error(problem);
+  }
+  return nextRecord(ROOT);
+}
+
 /** @param {string} release */
 async function record(release) {
   const vitest = ["node_modules/vitest/vitest.mjs", "run"];
   const biome = ["node_modules/@biomejs/biome/bin/biome", "format", "--write"];
-  // The compiler's output may be stale, so the tests must load the sources.
+  // The tests record from the sources, whatever the caller's environment selects.
   const env = { TEST_COMPILED: "0" };
-  await step("build the server", ["scripts/bundle.js", "command"]);
+  await step("compile the sources", ["node_modules/typescript/bin/tsc", "-b"]);
+  await step("build the packages", ["scripts/bundle.js"]);
+  const names = await publicNames();
   await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
   await step("format the responses", [...biome, `test/compat/releases/${release}.json`]);
   await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
@@ -45,6 +59,8 @@ async function record(release) {
   } finally {
     rmSync(captures, { recursive: true });
   }
+  // The names are written last, because a failed release does not restore them.
+  for (const [path, text] of names) writeFileSync(join(ROOT, path), text);
 }
 
 const [version, ...rest] = process.argv.slice(2);
@@ -56,6 +72,7 @@ if (version === undefined || version.startsWith("-") || rest.length > 0) {
 process.on("SIGINT", () => {});
 try {
   const paths = await moveTo(ROOT, version, record);
+  if (!isDevelopment(version)) paths.push(`${RECORD}/`);
   const subject = `release: ${isDevelopment(version) ? "open" : "make"} version ${version}`;
   console.log(`The version is now ${version}. Review these files:\n\n  ${paths.join("\n  ")}\n`);
   console.log(`Then commit them:\n\n  git add --all && git commit -m "${subject}"`);

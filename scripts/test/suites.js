@@ -38,6 +38,8 @@ const EVERY_CLIENT = [...src("protocol", "api"), "clients/conformance/", "test/c
 const FOR_RELEASED_TESTS = ["git-history", "python", "go", "java17", "java25", "maven", "openssl"];
 /** @type {NonNullable<Suite["needs"]>} */
 const FOR_MIXES = ["python", "go", "java", "maven"];
+/** @type {NonNullable<Suite["needs"]>} */
+export const FOR_PUBLIC_NAMES = ["typescript6", "griffe", "go", "java", "maven"];
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
@@ -391,6 +393,14 @@ export const SUITES = [
     about: "the recorded logs reach every function that applies commands (release check)",
     isForRelease: true,
     files: tests("compat", "log-coverage"),
+    covers: [],
+  },
+  {
+    name: "public-names",
+    about: "no released name is gone, and no interface has a new required member (release check)",
+    isForRelease: true,
+    files: tests("compat", "public-names", "planted-breaks"),
+    needs: ["git-history", "apidiff", "japicmp", ...FOR_PUBLIC_NAMES],
     covers: [],
   },
   {

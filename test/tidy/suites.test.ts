@@ -67,7 +67,14 @@ describe("npm test", () => {
   test("leaves only the long suites to the release check, which runs every suite", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
     const long = ["seeds", "bugs", "mixes-long", "limits", "memory", "job-kills", "job-history"];
-    const withFiles = ["recorded-logs", "file-systems", "artifacts", "reference", "platforms"];
+    const withFiles = [
+      "recorded-logs",
+      "public-names",
+      "file-systems",
+      "artifacts",
+      "reference",
+      "platforms",
+    ];
     expect([...selected(["--all"]), "released-all", ...long, ...withFiles]).toEqual(
       selected(["--release"]),
     );
@@ -80,6 +87,8 @@ describe("npm test", () => {
     const platforms = PATHS.filter(path => /^test\/platforms\/.*\.test\.ts$/.test(path));
     expect(run.filter(file => !inCi.includes(file))).toEqual([
       "test/compat/log-coverage.test.ts",
+      "test/compat/planted-breaks.test.ts",
+      "test/compat/public-names.test.ts",
       "test/e2e/artifacts.test.ts",
       "test/e2e/file-systems.test.ts",
       "test/e2e/reference.test.ts",
