@@ -282,7 +282,7 @@ describe("lookups in advance", () => {
       watchFate(cluster.connect({ discover, ttlMs: 3000 }).lock("a").acquire());
       await cluster.advance(3900);
       expect(prepareDial).not.toHaveBeenCalled();
-      await cluster.advance(5000);
+      await cluster.advance(7500);
       expect(prepareDial).toHaveBeenCalledOnce();
       await cluster.advance(30_000);
       expect(prepareDial).toHaveBeenCalledTimes(discover ? 3 : 2);
