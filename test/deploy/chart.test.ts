@@ -137,7 +137,7 @@ describe("the chart", () => {
   test.each([
     ["restore=true,replicas=5", 5],
     ["restore=false,replicas=5", 0],
-  ])("a rollback to a revision with %s leaves %i pods unchanged", (values, partition) => {
+  ])("a rollback to a first revision with %s leaves %i pods unchanged", (values, partition) => {
     expect(manifestOf(manifestsIn(render(values)), "StatefulSet").spec).toMatchObject({
       updateStrategy: { rollingUpdate: { partition } },
     });

@@ -68,6 +68,20 @@ async function namespaceIn(server: ApiServer, name: string) {
       const status = { replicas: ready.length, readyReplicas: ready.filter(Boolean).length };
       await setStatus(`/apis/apps/v1/namespaces/${name}/statefulsets/holdfast`, status);
     },
+    /** Creates a pod of a restore, with a sidecar such as a service mesh would add. */
+    async idlePod() {
+      const containers = [
+        { name: "proxy", image: "proxy" },
+        { name: "holdfast", image: "holdfast", command: ["sleep", "infinity"] },
+      ];
+      const pod = { metadata: { name: "holdfast-0" }, spec: { containers } };
+      await server.ask("POST", `${base}/serviceaccounts`, { metadata: { name: "default" } });
+      expect((await server.ask("POST", `${base}/pods`, pod)).status).toBe(201);
+    },
+    async statefulSet() {
+      const path = `/apis/apps/v1/namespaces/${name}/statefulsets/holdfast`;
+      return ((await server.ask("GET", path)).body as unknown as Manifest).spec;
+    },
     async members() {
       const { body } = await server.ask("GET", `${base}/configmaps/holdfast-members`);
       return (body as unknown as Manifest).data;
@@ -116,6 +130,29 @@ export function describeHelmReleases(server: () => ApiServer): void {
       // A StatefulSet from release 0.4.0 has no checksum, and Helm does not own its partition.
       await kubectl("annotate", "statefulset/holdfast", "holdfast/rollout-checksum-");
       await expect(upgrade("updateStrategy=OnDelete")).rejects.toThrow('"rollingUpdate":null');
+    });
+
+    test("updates the idle pods of a restore, but no rollback to it replaces a node", async () => {
+      const release = await namespaceIn(server(), "restored");
+      const { upgrade, helm, kubectl, idlePod, report, statefulSet } = release;
+      const keeping = (partition: number) => ({ updateStrategy: { rollingUpdate: { partition } } });
+      await upgrade("restore=true,image.tag=wrong");
+      await idlePod();
+      await upgrade("restore=true");
+      expect(await statefulSet()).toMatchObject(keeping(0));
+      await kubectl("delete", "statefulset/holdfast", "pod/holdfast-0");
+      await upgrade("restore=false");
+      await report(true, true, true);
+      const running = await statefulSet();
+      await expect(helm("rollback", "holdfast", "2")).rejects.toThrow(/uid/i);
+      expect(await statefulSet()).toEqual(running);
+      await helm("rollback", "holdfast", "1");
+      expect(await statefulSet()).toMatchObject(keeping(3));
+      // The template is now idle, but the pods still run nodes.
+      await upgrade("restore=true");
+      expect(await statefulSet()).toMatchObject(keeping(3));
+      await helm("rollback", "holdfast", "3");
+      expect(await statefulSet()).toEqual(running);
     });
 
     test("takes over the manifests of release 0.3.0, and rejects changes that cannot roll out", async () => {

@@ -44,3 +44,22 @@ has set. Under the chart of release 0.4.0, the API server set that field.
   {{- fail (printf "the StatefulSet has a default setting that conflicts with OnDelete. The following command removes the setting and restarts no pods. Then repeat this command.\n  kubectl --namespace %s patch statefulset %s --patch '%s'" .Release.Namespace $name $patch) -}}
 {{- end -}}
 {{- end -}}
+
+{{/*
+During a restore, returns the UID of the installed StatefulSet if none of its pods runs a node. The
+pod template does not show that, because a rollback can put an idle template over running nodes.
+*/}}
+{{- define "holdfast.idleUid" -}}
+{{- if .Values.restore -}}
+  {{- $name := include "holdfast.name" . -}}
+  {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
+  {{- $uid := dig "metadata" "uid" "" $set -}}
+  {{- range $at := until (int (dig "spec" "replicas" 0 $set)) -}}
+    {{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $at) -}}
+    {{- range dig "spec" "containers" list $pod -}}
+      {{- if and (eq .name "holdfast") (not .command) }}{{ $uid = "" }}{{ end -}}
+    {{- end -}}
+  {{- end -}}
+  {{- $uid -}}
+{{- end -}}
+{{- end -}}

@@ -4,6 +4,14 @@
 {{- /* `helm upgrade --reuse-values` omits the values that the installed chart did not have. */ -}}
 {{- $strategy := .Values.updateStrategy | default "RollingUpdate" -}}
 {{- $checksum := list $strategy (fromYaml $pod) | toJson | sha256sum | trunc 16 -}}
+{{- /*
+`helm rollback` applies a stored manifest without the guards, and must not replace running nodes with
+idle pods. A revision with `restore` therefore either replaces no pods, or names the UID of the idle
+StatefulSet. A restore finishes with a new StatefulSet, for which the API server rejects that UID.
+A failing pre-rollback hook would leave the release in pending-rollback, which blocks all upgrades.
+*/ -}}
+{{- $idleUid := include "holdfast.idleUid" . -}}
+{{- $partition := ternary (int .Values.replicas) 0 (and .Values.restore (not $idleUid)) -}}
 {{- $members := list -}}
 {{- range $at := until (int .Values.replicas) -}}
   {{- $members = append $members (printf "%s-%d=http://%s-%d.%s-nodes:2380" $name $at $name $at $name) -}}
@@ -27,6 +35,9 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  {{- with $idleUid }}
+  uid: {{ quote . }}
+  {{- end }}
   labels: { app.kubernetes.io/name: {{ $name }} }
   # The chart compares this value to find out whether an upgrade restarts the pods.
   annotations: { holdfast/rollout-checksum: {{ quote $checksum }} }
@@ -41,8 +52,7 @@ spec:
   updateStrategy: { type: OnDelete }
   {{- else }}
   {{- include "holdfast.checkRollout" (dict "root" . "checksum" $checksum) }}
-  {{- /* `helm rollback` runs no guards, and must not replace running nodes with idle pods. */}}
-  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: {{ ternary (int .Values.replicas) 0 .Values.restore }} } }
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: {{ $partition }} } }
   {{- end }}
   {{- with .Values.minReadySeconds }}
   minReadySeconds: {{ int . }}
