@@ -2,6 +2,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
+import { goModulePathIn } from "./go-path.js";
 import { CHANGELOG, releasesOf } from "./history.js";
 
 /** @typedef {{ name: string, commit: string }} Tag */
@@ -29,10 +30,6 @@ export const goModulesAt = (root, commit) =>
     .split("\0")
     .filter(path => posix.basename(path) === "go.mod")
     .map(path => posix.dirname(path));
-
-/** Returns the module path that the text of a `go.mod` declares. */
-export const goModulePathIn = (/** @type {string} */ manifest) =>
-  /^module (\S+)/m.exec(manifest)?.[1];
 
 /**
  * Leaves out the modules whose path has changed since the commit. `go get` selects the newest tag

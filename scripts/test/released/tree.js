@@ -8,10 +8,9 @@ import {
   readFileSync,
   rmSync,
   symlinkSync,
-  writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { goModulePathIn } from "../../release/tags.js";
+import { followGoPath } from "../../release/go-path.js";
 
 /** @typedef {import("../../release/versions.js").Files} Files */
 
@@ -38,24 +37,6 @@ const testCodeIn = (folder, paths) =>
       .map(path => [path, readFileSync(join(folder, path), "utf8")]),
   );
 
-/** @param {string} checkout */
-function goPathOf(checkout) {
-  const manifest = join(checkout, "clients/go/go.mod");
-  return existsSync(manifest) ? goModulePathIn(readFileSync(manifest, "utf8")) : undefined;
-}
-
-/**
- * Updates the imports of a release that was made before the Go module's path had a host. Any later
- * change of the path breaks published programs, so the tests must then fail.
- * @type {(tree: string, root: string, paths: readonly string[]) => void}
- */
-function followGoPath(tree, root, paths) {
-  const [old, current] = [tree, root].map(goPathOf);
-  if (!old || !current || old === current || old.includes(".")) return;
-  for (const [path, text] of testCodeIn(tree, paths))
-    if (text.includes(old)) writeFileSync(join(tree, path), text.replaceAll(old, current));
-}
-
 /**
  * Fills the empty directory `tree`, and returns both versions of the files outside of the product.
  * The checkout at `root` counts with its uncommitted changes.
@@ -69,7 +50,7 @@ export function assemble(tree, root, commit) {
   const released = pathsIn(git(root, "ls-tree", "-rz", "--name-only", commit));
   const exists = (/** @type {string} */ path) => existsSync(join(root, path));
   const current = pathsIn(git(root, "ls-files", "-zco", "--exclude-standard")).filter(exists);
-  followGoPath(tree, root, released);
+  followGoPath(tree, root);
   for (const path of released.filter(isProduct)) rmSync(join(tree, path));
   for (const path of current.filter(isProduct)) cpSync(join(root, path), join(tree, path));
 
