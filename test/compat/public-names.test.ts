@@ -7,6 +7,7 @@ import { goBreaks } from "../../scripts/public-names/go.js";
 import { javaBreaks } from "../../scripts/public-names/java.js";
 import { breaks, parse } from "../../scripts/public-names/names.js";
 import { LISTERS, RECORD, recordedNames } from "../../scripts/public-names/record.js";
+import { followGoPath } from "../../scripts/release/go-path.js";
 import { ROOT, runOrThrow } from "../../scripts/test/commands.js";
 import { RELEASES } from "../../scripts/test/peer-releases.js";
 import { releaseToTest } from "../../scripts/test/released/plan.js";
@@ -18,6 +19,7 @@ beforeAll(async () => {
   released = mkdtempSync(join(tmpdir(), "holdfast-names-"));
   await runOrThrow(["git", "archive", "-o", join(released, "release.tar"), commit]);
   await runOrThrow(["tar", "-xf", "release.tar"], { cwd: released });
+  followGoPath(released, ROOT);
 });
 
 afterAll(() => rmSync(released, { recursive: true, force: true }));
