@@ -389,12 +389,12 @@ class Queue(HidesInternals, Generic[V]):
         reason: str | None = None,
         **settings: Any,
     ) -> dict[str, Any]: ...
-    # Type checkers would otherwise reject a dictionary of numbers with the protocol's names.
+    # Type checkers would otherwise reject a dictionary with the protocol's names.
     @overload
     async def configure(
-        self, timeout: Duration | None = None, **settings: float | None
+        self, timeout: Duration | None = None, **settings: Any
     ) -> dict[str, Any]: ...
-    async def configure(  # type: ignore[misc]
+    async def configure(
         self,
         timeout: Duration | None = None,
         *,

@@ -285,12 +285,10 @@ class Queue(Bridge[AioQueue[V]]):
         reason: str | None = None,
         **settings: Any,
     ) -> dict[str, Any]: ...
-    # Type checkers would otherwise reject a dictionary of numbers with the protocol's names.
+    # Type checkers would otherwise reject a dictionary with the protocol's names.
     @overload
+    def configure(self, timeout: Duration | None = None, **settings: Any) -> dict[str, Any]: ...
     def configure(
-        self, timeout: Duration | None = None, **settings: float | None
-    ) -> dict[str, Any]: ...
-    def configure(  # type: ignore[misc]
         self,
         timeout: Duration | None = None,
         *,
