@@ -10,6 +10,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from test_runtimes import output_of
 from test_socket import Events
 from until import PATIENCE
 
@@ -63,3 +64,25 @@ def test_the_pool_is_used_if_no_thread_can_be_started(monkeypatch):
 
     monkeypatch.setattr(_threads, "start_native", fail)
     assert asyncio.run(main()) == "token"
+
+
+GEVENT_WITH_UVLOOP = """
+    from gevent import monkey; monkey.patch_all()
+    import os, uvloop
+    from holdfast_client import aio
+
+    async def main():
+        endpoints = os.environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "localhost")
+        async with aio.connect(endpoints, token=lambda: "") as hf:
+            print(await hf.kv.get("any"), flush=True)
+        os._exit(0)  # With patched threads, uvloop waits forever for its executor to shut down.
+
+    uvloop.run(main())
+"""
+
+
+def test_uvloop_connects_although_gevent_has_patched_the_threads(holdfast):
+    pytest.importorskip("gevent")
+    pytest.importorskip("uvloop")
+    out, _ = output_of(GEVENT_WITH_UVLOOP)
+    assert out.strip() == "None"

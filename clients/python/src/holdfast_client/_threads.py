@@ -26,6 +26,11 @@ def _gevent(*patched: str) -> Any:
     return sys.modules["gevent"] if is_patched else None
 
 
+def has_green_threads() -> bool:
+    """If true, the threads of `starter` run only while the caller yields to gevent."""
+    return _gevent("threading") is not None
+
+
 def original(module: str, name: str) -> Any:
     """Returns an attribute of a standard module as it was before any patching."""
     monkey = sys.modules.get("gevent.monkey")

@@ -10,7 +10,7 @@ from concurrent.futures import Executor, Future
 from contextvars import copy_context
 from typing import Any, Callable, TypeVar
 
-from .._threads import starter
+from .._threads import has_green_threads, starter
 
 T = TypeVar("T")
 
@@ -35,8 +35,10 @@ class _ThreadPerCall(Executor):
 def in_own_thread(function: Callable[[], T]) -> asyncio.Future[T]:
     """Calls `function` with the current context variables."""
     loop, variables = asyncio.get_running_loop(), copy_context()
+    # Some loops, such as uvloop, never yield to gevent, so a new greenlet would not start.
+    executor = None if has_green_threads() else _ThreadPerCall()
     try:
         # The threaded client's loop substitutes its own threads for any executor.
-        return loop.run_in_executor(_ThreadPerCall(), variables.run, function)
+        return loop.run_in_executor(executor, variables.run, function)
     except RuntimeError:  # No thread can be started, but the pool may have an idle thread.
         return loop.run_in_executor(None, variables.run, function)
