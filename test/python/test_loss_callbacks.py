@@ -14,7 +14,7 @@ from work_forms import ThreadedWork
 from holdfast_client._sync import callbacks, runner
 
 #: Slightly more than a loss callback waits with the default margin.
-WAIT = 0.101
+WAIT = 1.501
 
 
 class Program(ThreadedWork):
@@ -70,9 +70,15 @@ def program(monkeypatch):
 
 @pytest.mark.parametrize(
     ("options", "limit", "wait"),
-    [({}, None, 0.1), ({"ttl": 1}, None, 0.02), ({"margin": 0}, None, 0.005), ({}, 2, 0.04)],
+    [
+        ({}, None, 1.5),
+        ({"ttl": 1}, None, 0.1),
+        ({"margin": 0}, None, 0.005),
+        ({}, 2, 0.2),
+        ({"ttl": 100, "margin": 20}, None, 5),
+    ],
 )
-def test_all_losses_move_after_one_short_wait(program, options, limit, wait):
+def test_all_losses_move_after_half_of_the_margin(program, options, limit, wait):
     program.connect(**options)
     program.node.limit = limit
     names = [f"{n:02}" for n in range(40)]
@@ -87,8 +93,8 @@ def test_a_loss_with_a_shorter_margin_moves_first(program):
     for name, program.node.limit in [("a", None), ("b", None), ("c", 1)]:
         program.hold(name, on_lost=program.blocking(name))
     program.tell("lost", *"abc")
-    assert program.after(0.021) == ["a", "c"]
-    assert program.after(0.08) == ["a", "c", "b"]
+    assert program.after(0.101) == ["a", "c"]
+    assert program.after(1.4) == ["a", "c", "b"]
 
 
 def test_quick_callbacks_keep_their_order_and_their_thread(program):
@@ -96,7 +102,7 @@ def test_quick_callbacks_keep_their_order_and_their_thread(program):
     for name in "abc":
         program.hold(name).on_lost(lambda _, name=name: seen.append((name, threading.get_ident())))
     program.tell("leaseEnded", "")
-    program.after(1)
+    program.after(WAIT)
     assert seen == [(name, seen[0][1]) for name in "abc"]
 
 
@@ -123,7 +129,7 @@ def test_only_a_loss_overtakes_another_kind_of_callback(program):
     program.tell("lost", "b")
     assert program.after(WAIT) == ["yield a", "lost b"]
     program.unblock("yield a")
-    assert program.after(1) == ["yield a", "lost b"]
+    assert program.after(WAIT) == ["yield a", "lost b"]
     program.unblock("lost b")
     assert program.started == ["yield a", "lost b", "yield b"]
 
@@ -132,9 +138,9 @@ def test_the_loss_callbacks_of_one_hold_stay_serial_after_a_move(program):
     program.hold("a", on_lost=program.blocking("a"))
     program.hold("b", on_lost=program.blocking("first")).on_lost(program.quick("second"))
     program.tell("lost", "a", "b")
-    assert program.after(1) == ["a", "first"]
+    assert program.after(WAIT) == ["a", "first"]
     program.unblock("a")
-    assert program.after(1) == ["a", "first"]
+    assert program.after(WAIT) == ["a", "first"]
     program.unblock("first")
     assert program.started == ["a", "first", "second"]
 
@@ -144,7 +150,7 @@ def test_a_loss_waits_for_a_running_callback_of_its_own_hold_and_for_no_other(pr
     program.hold("b").on_yield_asked(program.blocking("yield b"))
     program.tell("yield", "a", "b")
     program.tell("lost", "a")
-    assert program.after(1) == ["yield a"]
+    assert program.after(WAIT) == ["yield a"]
     program.unblock("yield a")
     assert program.started == ["yield a", "lost a", "yield b"]
 
@@ -188,7 +194,7 @@ def test_a_waiting_callback_of_the_client_does_not_delay_that_of_a_lock(work):
     gate = Signal(work.time)
 
     async def wait(_loss):
-        await asyncio.sleep(1)
+        await asyncio.sleep(2)
 
     work.hf.on_lost((lambda _loss: gate.wait()) if work.is_threaded else wait)
     work.start("lock")
@@ -203,7 +209,7 @@ BLOCKED_AT_EXIT = """
     import queue, threading
     from holdfast_client import connect
 
-    hf, told = connect(), queue.Queue()
+    hf, told = connect(margin=0.2), queue.Queue()
     def lost(_loss):
         told.put(threading.get_native_id())
         threading.Event().wait()
@@ -232,4 +238,4 @@ def test_a_spare_greenlet_that_survives_a_fork_leaves_the_loss_to_the_parent(pro
         program.hold(name, on_lost=program.blocking(name))
     program.tell("lost", "a", "b")
     program.hf.runner.callbacks._pid = -1
-    assert program.after(1) == ["a"]
+    assert program.after(WAIT) == ["a"]

@@ -21,9 +21,10 @@ from .._threads import Mutex, Wakeup, starter
 from .pool import Pool
 
 #: A loss callback waits for this share of its margin, within the following limits in seconds.
-MARGIN_SHARE = 1 / 10
+#: It may exit the process, so an earlier callback's cleanup gets as much of the margin as it does.
+MARGIN_SHARE = 1 / 2
 SHORTEST_WAIT = 0.005
-LONGEST_WAIT = 0.1
+LONGEST_WAIT = 5.0
 
 
 class _Lane:

@@ -109,7 +109,7 @@ class Holding(HidesInternals, Generic[A]):
         """Calls `callback` once, in another thread, if the lock or item is lost.
 
         The callbacks of one lock or item run one at a time. Any other callback delays `callback`
-        only briefly, so the two may overlap.
+        for at most half of the margin, so the two may overlap.
         """
         require_blocking("callback", callback)
 
