@@ -35,6 +35,17 @@ export const format = names =>
     .join("");
 
 const plain = (/** @type {string} */ name) => name.replace(/!$/, "");
+const isRequired = (/** @type {string} */ name) => name.endsWith("!");
+const isForm = (/** @type {string} */ name) => name.startsWith("{");
+/** @type {(form: string) => string[]} */
+const partsOf = form => form.match(/[^{,}]+/g) ?? [];
+
+/** @type {(members: ReadonlySet<string>, name: string) => boolean} */
+function offers(members, name) {
+  if (!isForm(name)) return members.has(name) || members.has(`${name}!`);
+  const forms = [...members].filter(isForm).map(partsOf);
+  return forms.length === 0 || forms.some(form => form.every(one => partsOf(name).includes(one)));
+}
 
 /**
  * Describes each difference that breaks a program written for the `released` names.
@@ -44,8 +55,8 @@ export const breaks = (released, current) =>
   [...released].flatMap(([owner, before]) => {
     const now = current.get(owner);
     if (now === undefined) return [`${owner} was removed`];
-    const removed = [...before].map(plain).filter(name => !now.has(name) && !now.has(`${name}!`));
-    const required = [...now].filter(name => name.endsWith("!") && !before.has(name));
+    const removed = [...before].map(plain).filter(name => !offers(now, name));
+    const required = [...now].filter(name => isRequired(name) && !before.has(name));
     return [
       ...removed.map(name => `${owner}: ${name} was removed`),
       ...required.map(name => `${owner}: ${plain(name)} is now required`),
@@ -54,10 +65,14 @@ export const breaks = (released, current) =>
 
 /**
  * Merges the alternatives of a union, or the overloads of a function. A member is required only if
- * every alternative requires it, so that a new alternative is not a break.
+ * every alternative requires it, so that a new alternative is not a break. If the alternatives
+ * require different members, the result also lists those of each alternative as a form, `{a,b}`.
  * @type {(alternatives: readonly (readonly string[])[]) => string[]}
  */
-export const anyOf = alternatives =>
-  alternatives
+export function anyOf(alternatives) {
+  const members = alternatives
     .flat()
     .map(name => (alternatives.every(other => other.includes(name)) ? name : plain(name)));
+  const forms = new Set(alternatives.map(one => `{${one.filter(isRequired).map(plain).sort()}}`));
+  return forms.size > 1 ? [...members, ...forms] : members;
+}

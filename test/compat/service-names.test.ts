@@ -1,7 +1,7 @@
 /** The checks of public names that need no other tool, and therefore run in CI. */
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { breaks, format, parse } from "../../scripts/public-names/names.js";
+import { anyOf, breaks, format, line, parse } from "../../scripts/public-names/names.js";
 import { nextRecord, RECORD, recordedNames } from "../../scripts/public-names/record.js";
 import { commandNames, schemaNames, serviceNames } from "../../scripts/public-names/service.js";
 import { ROOT } from "../../scripts/test/commands.js";
@@ -56,4 +56,10 @@ test("a schema breaks at any depth, but may gain an alternative", () => {
     'op.list.mode: "b" was removed',
   ]);
   expect(between(names(before), names({ anyOf: [before, after] }))).toEqual([]);
+});
+
+test("one alternative of a union may require less, but not more", () => {
+  const names = (...first: string[]) => [line("A", anyOf([first, ["items!"]]))];
+  expect(between(names("a!", "b!"), names("a!", "b"))).toEqual([]);
+  expect(between(names("a!", "b"), names("a!", "b!"))).toEqual(["A: {a} was removed"]);
 });
