@@ -144,7 +144,7 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await upgrade("restore=false");
       await report(true, true, true);
       const running = await statefulSet();
-      await expect(helm("rollback", "holdfast", "2")).rejects.toThrow(/uid/i);
+      await expect(helm("rollback", "holdfast", "2")).rejects.toThrow(/has been modified/);
       expect(await statefulSet()).toEqual(running);
       await helm("rollback", "holdfast", "1");
       expect(await statefulSet()).toMatchObject(keeping(3));
@@ -152,6 +152,18 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await upgrade("restore=true");
       expect(await statefulSet()).toMatchObject(keeping(3));
       await helm("rollback", "holdfast", "3");
+      expect(await statefulSet()).toEqual(running);
+    });
+
+    test("rejects a rollback to a restore that was cancelled with a rollback", async () => {
+      const { upgrade, helm, kubectl, statefulSet } = await namespaceIn(server(), "cancelled");
+      await upgrade("restore=false");
+      await kubectl("delete", "statefulset/holdfast");
+      await upgrade("restore=true,image.tag=wrong");
+      await upgrade("restore=true");
+      await helm("rollback", "holdfast", "1");
+      const running = await statefulSet();
+      await expect(helm("rollback", "holdfast")).rejects.toThrow(/has been modified/);
       expect(await statefulSet()).toEqual(running);
     });
 

@@ -46,20 +46,20 @@ has set. Under the chart of release 0.4.0, the API server set that field.
 {{- end -}}
 
 {{/*
-During a restore, returns the UID of the installed StatefulSet if none of its pods runs a node. The
+During a restore, returns the StatefulSet's resource version if none of its pods runs a node. The
 pod template does not show that, because a rollback can put an idle template over running nodes.
 */}}
-{{- define "holdfast.idleUid" -}}
+{{- define "holdfast.idleVersion" -}}
 {{- if .Values.restore -}}
   {{- $name := include "holdfast.name" . -}}
   {{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-  {{- $uid := dig "metadata" "uid" "" $set -}}
+  {{- $version := dig "metadata" "resourceVersion" "" $set -}}
   {{- range $at := until (int (dig "spec" "replicas" 0 $set)) -}}
     {{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $at) -}}
     {{- range dig "spec" "containers" list $pod -}}
-      {{- if and (eq .name "holdfast") (not .command) }}{{ $uid = "" }}{{ end -}}
+      {{- if and (eq .name "holdfast") (not .command) }}{{ $version = "" }}{{ end -}}
     {{- end -}}
   {{- end -}}
-  {{- $uid -}}
+  {{- $version -}}
 {{- end -}}
 {{- end -}}

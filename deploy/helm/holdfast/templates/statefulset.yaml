@@ -6,12 +6,12 @@
 {{- $checksum := list $strategy (fromYaml $pod) | toJson | sha256sum | trunc 16 -}}
 {{- /*
 `helm rollback` applies a stored manifest without the guards, and must not replace running nodes with
-idle pods. A revision with `restore` therefore either replaces no pods, or names the UID of the idle
-StatefulSet. A restore finishes with a new StatefulSet, for which the API server rejects that UID.
+idle pods. A revision with `restore` therefore either replaces no pods, or names the resource version
+of the idle StatefulSet, so that the API server rejects the manifest after any further change.
 A failing pre-rollback hook would leave the release in pending-rollback, which blocks all upgrades.
 */ -}}
-{{- $idleUid := include "holdfast.idleUid" . -}}
-{{- $partition := ternary (int .Values.replicas) 0 (and .Values.restore (not $idleUid)) -}}
+{{- $idleVersion := include "holdfast.idleVersion" . -}}
+{{- $partition := ternary (int .Values.replicas) 0 (and .Values.restore (not $idleVersion)) -}}
 {{- $members := list -}}
 {{- range $at := until (int .Values.replicas) -}}
   {{- $members = append $members (printf "%s-%d=http://%s-%d.%s-nodes:2380" $name $at $name $at $name) -}}
@@ -35,8 +35,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  {{- with $idleUid }}
-  uid: {{ quote . }}
+  {{- with $idleVersion }}
+  resourceVersion: {{ quote . }}
   {{- end }}
   labels: { app.kubernetes.io/name: {{ $name }} }
   # The chart compares this value to find out whether an upgrade restarts the pods.
