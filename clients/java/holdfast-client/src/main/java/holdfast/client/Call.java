@@ -273,7 +273,7 @@ final class Call implements AutoCloseable {
       sentAtMs = Clock.now();
       String authorization = transport.settings.credentials().header();
       HttpResponse response = used.post(path, authorization, knownLease, body);
-      isReusable = response.keepsAlive();
+      isReusable = response.keepsAlive() && used.isOpen();
       return response;
     } catch (IOException e) {
       checkCancelled();

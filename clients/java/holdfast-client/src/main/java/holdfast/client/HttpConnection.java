@@ -81,10 +81,29 @@ final class HttpConnection {
             + "\r\n\r\n";
     byte[] request = Arrays.copyOf(head.getBytes(ISO_8859_1), head.length() + body.length);
     System.arraycopy(body, 0, request, head.length(), body.length);
-    out.write(request);
+    try {
+      out.write(request);
+    } catch (IOException e) {
+      return earlyRejection(e);
+    }
     HttpResponse response = HttpResponse.read(in);
     idleSinceMs = Clock.now();
     return response;
+  }
+
+  /** A proxy may reject a large body and close the connection while the body is being sent. */
+  private HttpResponse earlyRejection(IOException failedWrite) throws IOException {
+    try {
+      HttpResponse response = HttpResponse.read(in);
+      if (response.status() == 413) {
+        return response;
+      }
+    } catch (IOException e) {
+      failedWrite.addSuppressed(e);
+    } finally {
+      close();
+    }
+    throw failedWrite;
   }
 
   long idleMs() {
