@@ -66,23 +66,36 @@ def test_the_pool_is_used_if_no_thread_can_be_started(monkeypatch):
     assert asyncio.run(main()) == "token"
 
 
-GEVENT_WITH_UVLOOP = """
-    from gevent import monkey; monkey.patch_all()
-    import os, uvloop
-    from holdfast_client import aio
+UNDER_GEVENT = """
+    from gevent import monkey
+    {before}
+    import asyncio, os, time, uvloop
 
     async def main():
-        endpoints = os.environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "localhost")
+        {inside}
+        from holdfast_client import aio
+        endpoints = os.environ["HOLDFAST_ENDPOINTS"].replace("127.0.0.1", "{host}")
         async with aio.connect(endpoints, token=lambda: "") as hf:
             print(await hf.kv.get("any"), flush=True)
-        os._exit(0)  # With patched threads, uvloop waits forever for its executor to shut down.
+        os._exit(0)  # The loop would wait forever for its executor to shut down.
 
-    uvloop.run(main())
+    {runner}.run(main())
 """
+PATCH = "monkey.patch_all()"
+FILL = "[asyncio.get_running_loop().run_in_executor(None, time.sleep, 600) for _ in range(32)]"
 
 
-def test_uvloop_connects_although_gevent_has_patched_the_threads(holdfast):
+@pytest.mark.parametrize(
+    "parts",
+    [
+        {"before": PATCH, "inside": "", "runner": "uvloop", "host": "localhost"},
+        {"before": "", "inside": PATCH, "runner": "asyncio", "host": "127.0.0.1"},
+        {"before": PATCH, "inside": FILL, "runner": "asyncio", "host": "localhost"},
+    ],
+    ids=["uvloop", "patched inside the loop", "full pool"],
+)
+def test_the_client_connects_under_gevent(holdfast, parts):
     pytest.importorskip("gevent")
     pytest.importorskip("uvloop")
-    out, _ = output_of(GEVENT_WITH_UVLOOP)
+    out, _ = output_of(UNDER_GEVENT.format(**parts))
     assert out.strip() == "None"

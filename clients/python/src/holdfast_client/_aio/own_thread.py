@@ -32,11 +32,16 @@ class _ThreadPerCall(Executor):
         return outcome
 
 
+def can_use_own_threads() -> bool:
+    """A greenlet never starts beside uvloop, or beside a loop that predates gevent's patches."""
+    selector = getattr(asyncio.get_running_loop(), "_selector", None)
+    return not has_green_threads() or type(selector).__module__.startswith("gevent.")
+
+
 def in_own_thread(function: Callable[[], T]) -> asyncio.Future[T]:
     """Calls `function` with the current context variables."""
     loop, variables = asyncio.get_running_loop(), copy_context()
-    # Some loops, such as uvloop, never yield to gevent, so a new greenlet would not start.
-    executor = None if has_green_threads() else _ThreadPerCall()
+    executor = _ThreadPerCall() if can_use_own_threads() else None
     try:
         # The threaded client's loop substitutes its own threads for any executor.
         return loop.run_in_executor(executor, variables.run, function)

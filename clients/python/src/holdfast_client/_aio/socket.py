@@ -23,8 +23,7 @@ from websockets.uri import parse_uri
 from .._core.platform import Fields, WireEvents
 from .._files import tls_context
 from .._settings import Tls
-from .._threads import has_green_threads
-from .own_thread import in_own_thread
+from .own_thread import can_use_own_threads, in_own_thread
 
 MAX_BYTES = 64 * 1024 * 1024
 CLOSE_WITHIN = 1.0
@@ -46,9 +45,9 @@ _UNTRUSTED = (
 
 
 async def look_up(host: str, port: int) -> Any:
-    """Uses a thread of its own, except under gevent or if the loop has another resolver."""
+    """Uses a thread of its own if it can, unless the loop has been given another resolver."""
     resolve = asyncio.get_running_loop().getaddrinfo
-    if has_green_threads() or getattr(resolve, "__module__", None) not in _POOLED_RESOLVERS:
+    if not can_use_own_threads() or getattr(resolve, "__module__", None) not in _POOLED_RESOLVERS:
         return await resolve(host, port, type=sockets.SOCK_STREAM)
     return await in_own_thread(
         lambda: sockets.getaddrinfo(host, port, 0, sockets.SOCK_STREAM, 0, 0)
