@@ -298,7 +298,9 @@ describe("lookups in advance", () => {
     expect(prepareDial).not.toHaveBeenCalled();
     const session = client.session();
     watchFate(session.lock("a").acquire());
-    await cluster.advance(6000);
+    await cluster.advance(100);
+    // The lookup must precede the work, which may fill the thread pool.
+    expect(prepareDial).toHaveBeenCalledOnce();
     watchFate(session.close());
     await cluster.advance(30_000);
     expect(prepareDial).toHaveBeenCalledOnce();

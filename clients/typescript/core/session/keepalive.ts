@@ -32,7 +32,7 @@ const STAMP_EVERY_MS = 10_000;
 const LONG_RUNNING_MS = 4_000;
 
 export class LeaseKeepAlive {
-  /** Called repeatedly while there are leases, starting 4 to 10 s after the first lease. */
+  /** Called repeatedly while there are leases, once the client is no longer new. */
   onLongRunning: () => void = nothing;
   readonly #platform: Platform;
   readonly #requests: Requests;
@@ -41,13 +41,14 @@ export class LeaseKeepAlive {
   readonly #deadlines: DeadlineTimer;
   /** When the newest keep-alive for any lease was sent, or the first lease was requested. */
   #stampedAtMs = Number.NEGATIVE_INFINITY;
-  #firstLeaseAtMs: number | undefined;
+  readonly #longRunningAtMs: number;
 
   constructor(platform: Platform, requests: Requests, policy: Policy) {
     this.#platform = platform;
     this.#requests = requests;
     requests.holdings = this;
     this.#policy = policy;
+    this.#longRunningAtMs = platform.monotonicMs() + LONG_RUNNING_MS;
     this.#deadlines = new DeadlineTimer(platform, nowMs => this.#look(nowMs));
   }
 
@@ -81,10 +82,11 @@ export class LeaseKeepAlive {
   }
 
   add(lease: Lease): void {
-    this.#firstLeaseAtMs ??= this.#platform.monotonicMs();
     if (this.#leases.size === 0) this.#stampedAtMs = lease.keptAliveAtMs;
     this.#leases.set(lease.id, lease);
     this.#requests.noteLease(lease.id);
+    // The work under this lease may fill the thread pool before the first keep-alive.
+    if (this.#platform.monotonicMs() >= this.#longRunningAtMs) this.onLongRunning();
     lease.deadlines.onDue = atMs => {
       if (!lease.hasEnded) this.#deadlines.add(atMs, this.#platform.monotonicMs());
     };
@@ -278,7 +280,7 @@ export class LeaseKeepAlive {
     if (nowMs >= this.#stampedAtMs + STAMP_EVERY_MS && this.#requests.isConnected)
       this.#keepAlive([...this.#leases.values()].filter(isWaitedOn));
     for (const lease of this.#leases.values()) this.#plan(lease, nowMs);
-    if (nowMs - (this.#firstLeaseAtMs ?? nowMs) >= LONG_RUNNING_MS) this.onLongRunning();
+    if (nowMs >= this.#longRunningAtMs) this.onLongRunning();
     return Number.POSITIVE_INFINITY;
   }
 
