@@ -74,6 +74,12 @@ const routeNames = paths =>
     ),
   );
 
+/** @type {(tables: Record<string, Record<string, number>>) => string[]} */
+export const exitCodeNames = tables =>
+  Object.entries(tables).flatMap(([kind, codes]) =>
+    Object.entries(codes).map(entry => line(`exit codes of ${kind} commands`, [entry.join("=")])),
+  );
+
 /** @type {import("./record.js").Lister} */
 export async function serviceNames(root) {
   const load = (/** @type {string} */ path) => import(pathToFileURL(join(root, path)).href);
@@ -87,6 +93,7 @@ export async function serviceNames(root) {
   const { FINDING_CODES } = await load("dist/replica/diagnosis/findings/finding.js");
   const { serveCommand, environmentNames } = await load("dist/server/flags.js");
   const { offlineCommands } = await load("dist/server/offline/commands.js");
+  const { EXIT: OFFLINE_EXIT } = await load("dist/server/offline/failure.js");
 
   const commands = [serveCommand(() => {}).name("serve"), ...offlineCommands().commands];
   for (const make of await commandsFor("")) commands.push(make([]));
@@ -98,7 +105,7 @@ export async function serviceNames(root) {
     ]),
     ...routeNames(openApi("0").paths),
     line("error codes", Object.keys(ERRORS)),
-    line("exit codes", [EXIT, HELD_EXIT].flatMap(Object.values)),
+    ...exitCodeNames({ client: EXIT, held: HELD_EXIT, offline: OFFLINE_EXIT }),
     line("finding codes", FINDING_CODES),
     line("alerts", found("deploy/prometheus/alerts.yaml", /(?<=- alert: )\w+/g)),
     line("variables of nodes", environmentNames()),

@@ -36,7 +36,9 @@ export async function typescriptNames(root, recorded) {
   const ts = createRequire(import.meta.url)(pathOf("typescript6"));
   const { SymbolFlags, ModifierFlags, TypeFlags } = ts;
   const entries = entryPoints(root);
-  const options = { strict: true, module: ts.ModuleKind.Preserve, types: [] };
+  // Older targets do not declare `AsyncDisposable`.
+  const target = ts.ScriptTarget.ESNext;
+  const options = { strict: true, target, module: ts.ModuleKind.Preserve, types: [] };
   const program = ts.createProgram({ rootNames: entries.map(({ file }) => file), options });
   const checker = program.getTypeChecker();
   /** @type {string[]} */
@@ -45,13 +47,16 @@ export async function typescriptNames(root, recorded) {
   const exported = entries.flatMap(({ name, file }) => {
     const source = program.getSourceFile(file);
     if (source === undefined) throw new Error(`${file} does not exist; run npm run build`);
+    const entry = checker.getSymbolAtLocation(source);
     /** @type {Untyped[]} */
-    const aliases = checker.getExportsOfModule(checker.getSymbolAtLocation(source));
+    const aliases = checker.getExportsOfModule(entry);
     // The client's entry points share their types. Other entry points reuse names such as `Lock`.
     const prefix = /(server|testing|redlock|opentelemetry)\/(?=index\.d\.ts$)/.exec(file)?.[0];
     return aliases.map(alias => {
       const symbol = alias.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(alias) : alias;
       lines.push(line(name, [alias.name]));
+      if (checker.getPropertyOfType(checker.getTypeOfSymbol(entry), alias.name))
+        lines.push(line(`${name} values`, [alias.name]));
       const platform = originOf(symbol).includes("/browser/") ? "browser/" : "";
       return { path: (prefix ?? platform) + alias.name, symbol };
     });
@@ -67,7 +72,7 @@ export async function typescriptNames(root, recorded) {
     [type.aliasSymbol, type.symbol].some(symbol => symbol && exportedTypes.has(originOf(symbol)));
   const isPublic = (/** @type {Untyped} */ property) =>
     !/^(#|prototype$)/.test(property.name) &&
-    !isForeign(property) &&
+    (!isForeign(property) || nameOf(property).startsWith("@")) &&
     !(modifiers(property.valueDeclaration) & ModifierFlags.Private);
   const nameOf = (/** @type {Untyped} */ property) => property.name.replace(/^__(@\w+)@\d+$/, "$1");
 
@@ -106,7 +111,9 @@ export async function typescriptNames(root, recorded) {
     const objects = forms.filter(form => form.flags & (TypeFlags.Object | TypeFlags.Intersection));
     const inner = [...outer, ...objects];
     /** @type {Untyped[][]} */
-    const shapes = objects.map(form => form.getProperties().filter(isPublic));
+    const shapes = objects
+      .filter(form => !(isForeign(form.symbol) && form.isClassOrInterface()))
+      .map(form => form.getProperties().filter(isPublic));
     const members = anyOf(
       shapes
         .filter(shape => shape.length > 0)

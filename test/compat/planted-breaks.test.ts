@@ -34,7 +34,14 @@ test("breaks in TypeScript are found", async () => {
   const { found } = await compare(typescriptNames, {
     "package.json": '{ "exports": { "./«old¦new»": { "types": "clients/typescript/a.d.ts" } } }',
     "clients/typescript/package.json": '{ "exports": { ".": { "types": "a.d.ts" } } }',
+    "clients/typescript/b.d.ts": "export class Demoted {} export class Promoted {}",
+    "clients/typescript/c.d.ts": "export class Starred {}",
     "clients/typescript/a.d.ts": `
+      export «¦type» { Demoted } from "./b.js";
+      export «type¦» { Promoted } from "./b.js";
+      export «¦type» * from "./c.js";
+      export interface Watch «extends AsyncIterable<1>, AsyncDisposable¦» { id: 1 }
+      export interface Same «extends Disposable {¦{ [Symbol.dispose](): void» }
       export const «gone¦added»: number;
       «interface Hidden¦export interface Shown» { mode: "a" «| "b"¦| "c"» }
       export interface Lock {
@@ -50,7 +57,15 @@ test("breaks in TypeScript are found", async () => {
     'Lock.inspect(1).mode: "b" was removed',
     "Lock.inspect(result): age is now required",
     "Lock: renew is now required",
+    "Watch.@asyncDispose() was removed",
+    "Watch.@asyncIterator() was removed",
+    "Watch: @asyncDispose was removed",
+    "Watch: @asyncIterator was removed",
+    "package client values: Demoted was removed",
+    "package client values: Starred was removed",
+    "package client values: gone was removed",
     "package client: gone was removed",
+    "package server/old values was removed",
     "package server/old was removed",
   ]);
 });
@@ -86,6 +101,53 @@ def pytest_addoption(parser): parser.addini("«old¦new»", "")
     "p: GONE was removed",
     "protocol Guard: check is now required",
     "pytest options: old was removed",
+  ]);
+});
+
+test("a Python class must keep its public and foreign bases", async () => {
+  const { found } = await compare(pythonNames, {
+    "clients/python/src/p/__init__.py": `
+from «typing¦collections.abc» import Mapping
+from typing import Generic, TypeVar
+T = TypeVar("T")
+class _Bridge(Generic[T]): ...
+class Queue(_Bridge[«T¦str»]): ...
+class Lock«(_Bridge[str])¦»: ...
+class Error(«Exception¦RuntimeError»): ...
+class Lost(«Error¦Exception»): ...
+class _Timeout(«TimeoutError¦OSError»): ...
+class Late(_Timeout): ...
+class «_Old¦_New»(Error): ...
+class Moved(«_Old¦_New»): ...
+class Map(«Mapping[str, str]¦object»): ...
+class Same(Mapping[str, str]): ...
+class Plain«(object)¦»: ...
+`,
+  });
+  expect(found).toEqual([
+    "p.Late bases: TimeoutError was removed",
+    "p.Lost bases: p.Error was removed",
+    "p.Map bases was removed",
+    "p.Queue bases was removed",
+  ]);
+});
+
+test("a Python member must keep its kind, but an attribute may become a property", async () => {
+  const { found } = await compare(pythonNames, {
+    "clients/python/src/p/__init__.py": `
+class Held:
+    «¦@property»
+    «token: int¦def token(self): ...»
+    «@property¦»
+    def lost(self): ...
+    «¦async »def close(self): ...
+    «async ¦»def wait(self): ...
+`,
+  });
+  expect(found).toEqual([
+    "p.Held attributes: lost was removed",
+    "p.Held.close(): def was removed",
+    "p.Held.wait(): async was removed",
   ]);
 });
 

@@ -3,7 +3,12 @@ import { Command } from "commander";
 import { expect, test } from "vitest";
 import { anyOf, breaks, format, line, parse } from "../../scripts/public-names/names.js";
 import { nextRecord, RECORD, recordedNames } from "../../scripts/public-names/record.js";
-import { commandNames, schemaNames, serviceNames } from "../../scripts/public-names/service.js";
+import {
+  commandNames,
+  exitCodeNames,
+  schemaNames,
+  serviceNames,
+} from "../../scripts/public-names/service.js";
 import { ROOT } from "../../scripts/test/commands.js";
 
 const between = (before: string[], after: string[]) => breaks(parse(before), parse(after));
@@ -43,6 +48,15 @@ test("a command breaks if it loses a spelling or requires more", () => {
     "x list: -a was removed",
     "x list: --to is now required",
     "x list: 1 is now required",
+  ]);
+});
+
+test("exit codes may be added, but not swapped", () => {
+  const before = exitCodeNames({ held: { done: 0, lost: 1, usage: 2 } });
+  const after = exitCodeNames({ held: { done: 0, lost: 2, usage: 1, added: 3 } });
+  expect(between(before, after)).toEqual([
+    "exit codes of held commands: lost=1 was removed",
+    "exit codes of held commands: usage=2 was removed",
   ]);
 });
 
