@@ -13,8 +13,11 @@ const LIMIT_MS = 3_600_000;
 const scratch = mkdtempSync(join(tmpdir(), "holdfast-artifacts-test-"));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
+/** The downloads need the certificates that vitest.config.ts has put aside. */
+const ENV = { NODE_OPTIONS: "", NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS };
+
 const artifacts = (...args: string[]) =>
-  run(["npm", "run", "--silent", "artifacts", "--", ...args], { env: { NODE_OPTIONS: "" } });
+  run(["npm", "run", "artifacts", "--", ...args], { env: ENV });
 
 const EXPECTED = [
   ...["holdfast-V.tgz", "holdfast-client-V.tgz", "holdfast-chart-V.tgz"],
@@ -59,8 +62,7 @@ test("npm 12 installs the package from git with the manual's command", {
 }, async () => {
   const [tools, cwd] = [join(scratch, "npm"), join(scratch, "project")];
   const env = {
-    NODE_OPTIONS: "",
-    NODE_EXTRA_CA_CERTS: process.env.REGISTRY_CA_CERTS,
+    ...ENV,
     PATH: [join(tools, "node_modules/.bin"), process.env.PATH].join(delimiter),
   };
   await runOrThrow(["npm", "install", "--no-audit", "--prefix", tools, "npm@12"], { env });
