@@ -31,7 +31,7 @@ let folder: string;
 
 interface Installed {
   readonly directory: string;
-  /** All output of npm. */
+  /** The output of npm, without its warnings about this machine's own settings. */
   readonly said: string;
 }
 
@@ -55,7 +55,8 @@ async function install(name: string): Promise<Installed> {
   // Offline: there must be nothing to download.
   const command = ["install", "--offline", packed.get(name) ?? ""];
   const { stdout, stderr } = await execute("npm", command, { ...options, cwd: directory });
-  return { directory, said: stdout + stderr };
+  const warnings = stderr.replace(/^npm warn Unknown (user|env|global) config .*\n/gm, "");
+  return { directory, said: stdout + warnings };
 }
 
 /** Runs a program in the folder of an installed package; returns its output. */
