@@ -312,7 +312,7 @@ export const SINCE = {
   /** A queue can have tenants, which take turns and have limits (`work-queue/tenants/`). */
   tenants: 9,
 
-  // Format 10 (not released)
+  // Format 10 (0.10.0)
 
   /**
    * An item can be found, cancelled and replaced by its dedupe key, and can keep that key until the
