@@ -230,3 +230,17 @@ describe("a queued call", () => {
     expect(await age("write")).toBe(0);
   });
 });
+
+test("only a few long pages of locks are in memory, however high the adaptive limit is", () => {
+  const node = makeNode({ maxRunningCalls: 100 });
+  for (let n = 0; n < 100; n++) {
+    node.send("a", "lock.list");
+    node.respond("a");
+  }
+  for (let n = 0; n < 100; n++) node.send(`b${n}`, "lock.list", { limit: 10_000 });
+  expect(node.started()).toBe("a b0 b1 b2 b3 b4 b5 b6 b7");
+  node.advance(0);
+  for (let n = 0; n < 92; n++) node.respond(`b${n}`);
+  expect(node.started()).toMatch(/b99$/);
+  expect(node.rejected).toEqual([]);
+});

@@ -185,7 +185,11 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
     })),
     inState("lines", "most holders", () => ({ limit: 2 })),
     inState("users", "most permissions", world => ({ prefix: "p/", ...page(world) }), {
-      prepare: world => world.call("user.grant", { user: "u0", role: "r99" }),
+      async prepare(world) {
+        await world.call("user.grant", { user: "u0", role: "r99" });
+        // Quick listings raise the node's adaptive limit, so that many long pages start together.
+        for (let n = 0; n < 200; n++) await world.call("lock.list", { prefix: "none/" });
+      },
       asUser: true,
     }),
   ],

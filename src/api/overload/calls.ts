@@ -105,6 +105,7 @@ export class FairCalls {
       source,
       bytes: cost?.bytes ?? 0,
       isOnlyLarge: cost?.isOnlyLarge === true,
+      workingBytes: cost?.workingBytes ?? 0,
       takesSlot: cost !== null,
       start: over => {
         const call = connection.call(name, params, context, outcome => {

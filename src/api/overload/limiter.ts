@@ -60,6 +60,8 @@ export interface LimitedCall {
   readonly bytes: number;
   /** See `Cost.isOnlyLarge`. */
   readonly isOnlyLarge?: boolean;
+  /** See `Cost.workingBytes`. A queued call does not use this memory yet. */
+  readonly workingBytes?: number;
   /** False for a call that is queued only to keep the order of its connection. */
   readonly takesSlot: boolean;
   /** Starts the call, which must call `over` when it has its response. */
@@ -67,6 +69,8 @@ export interface LimitedCall {
   /** Called instead of `start` if the queue is full or the call has waited too long. */
   refuse(): void;
 }
+
+const runningBytesOf = ({ bytes, workingBytes = 0 }: LimitedCall): number => bytes + workingBytes;
 
 interface Waiting {
   readonly call: LimitedCall;
@@ -178,13 +182,14 @@ export class CallLimiter {
     this.#cancelLook?.();
   }
 
-  #hasRoom({ bytes, isOnlyLarge }: LimitedCall): boolean {
+  #hasRoom(call: LimitedCall): boolean {
     if (this.#running.size === 0) return true;
+    const bytes = runningBytesOf(call);
     const { maxRunningCalls, maxRunningCallBytes } = this.#options.limits;
     const hasBytes = this.#runningBytes + bytes <= maxRunningCallBytes;
     // On a slow link or disk, even these bytes would delay other writes.
     const harmlessBytes = Math.min(MAX_HARMLESS_BYTES, this.#bytesPerMs * LATE_MS);
-    const isHarmless = isOnlyLarge === true && this.#runningBytes + bytes <= harmlessBytes;
+    const isHarmless = call.isOnlyLarge === true && this.#runningBytes + bytes <= harmlessBytes;
     const slots = isHarmless ? maxRunningCalls : this.#maxRunning;
     return this.#running.size < Math.min(slots, maxRunningCalls) && hasBytes;
   }
@@ -208,7 +213,7 @@ export class CallLimiter {
     const running: Running = { call, startedMs: this.#clock.monotonicMs(), link: null };
     this.#startedMs = running.startedMs;
     running.link = this.#running.add(running);
-    this.#runningBytes += call.bytes;
+    this.#runningBytes += runningBytesOf(call);
     call.start(ending => {
       if (!this.#end(running)) return;
       if (ending === "done") this.#count(call.bytes);
@@ -220,7 +225,7 @@ export class CallLimiter {
   /** Returns false if the call was no longer running. */
   #end(running: Running): boolean {
     if (running.link === null || !this.#running.remove(running.link)) return false;
-    this.#runningBytes -= running.call.bytes;
+    this.#runningBytes -= runningBytesOf(running.call);
     return true;
   }
 
