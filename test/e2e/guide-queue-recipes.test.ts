@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.close());
 
-test("every TypeScript block is a file that these tests or those of tenants run", () => {
+test("every TypeScript block is a file that these tests or the tenant tests run", () => {
   expect(files.names.join(" ")).toBe(
     "documents.ts progress.ts retries.ts batch.ts schedules.ts results.ts cancel.ts scale.ts",
   );
