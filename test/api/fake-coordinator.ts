@@ -246,6 +246,10 @@ export class FakeCoordinator implements Coordinator {
     return this.keys;
   }
 
+  workingBytes(): number {
+    return 0;
+  }
+
   versionToDelete() {
     return undefined;
   }

@@ -29,7 +29,15 @@ function makeNode(limits: Partial<ApiLimits> = {}) {
       return () => void timers.delete(timer);
     },
   };
-  const calls = new FairCalls({ clock, limits: { ...API_LIMITS, maxRunningCalls: 1, ...limits } });
+  const coordinator = {
+    keysIn: () => Number.POSITIVE_INFINITY,
+    workingBytes: (_name: string, { limit = 0 }: { limit?: number }) => 200 * limit,
+  };
+  const calls = new FairCalls({
+    clock,
+    coordinator,
+    limits: { ...API_LIMITS, maxRunningCalls: 1, ...limits },
+  });
   const started = new Map<string, (outcome: Outcome) => void>();
   const rejected: string[] = [];
   const cancelled: string[] = [];

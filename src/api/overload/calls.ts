@@ -50,17 +50,19 @@ const isOrdered = (name: OperationName): boolean => OPERATION_TABLE[name].retry 
 
 interface FairCallsOptions {
   readonly clock: Clock;
-  /** If absent, every range is assumed to be large. */
-  readonly coordinator?: Pick<Coordinator, "keysIn">;
+  /** If absent, every range is assumed to be large, and no call keeps memory. */
+  readonly coordinator?: Pick<Coordinator, "keysIn" | "workingBytes">;
   readonly limits?: ApiLimits;
 }
 
 export class FairCalls {
   readonly #reads: CallLimiter;
   readonly #writes: CallLimiter;
+  readonly #coordinator: FairCallsOptions["coordinator"];
   readonly #keysIn: KeysIn | undefined;
 
   constructor({ clock, coordinator, limits = API_LIMITS }: FairCallsOptions) {
+    this.#coordinator = coordinator;
     this.#keysIn = coordinator && (range => coordinator.keysIn(range));
     this.#reads = new CallLimiter({
       clock,
@@ -105,7 +107,7 @@ export class FairCalls {
       source,
       bytes: cost?.bytes ?? 0,
       isOnlyLarge: cost?.isOnlyLarge === true,
-      workingBytes: cost?.workingBytes ?? 0,
+      workingBytes: this.#coordinator?.workingBytes(name, params) ?? 0,
       takesSlot: cost !== null,
       start: over => {
         const call = connection.call(name, params, context, outcome => {

@@ -26,9 +26,6 @@ const FEW_STEPS = 16;
  */
 const LARGE_VALUE_BYTES = 16 * 1024;
 
-/** The heap usage of a lock in a page that has been read, but has no response yet. */
-const LISTED_LOCK_BYTES = 200;
-
 export interface Cost {
   /** Whether the call is read-only in every possible state. */
   readonly isRead: boolean;
@@ -36,8 +33,6 @@ export interface Cost {
   readonly bytes: number;
   /** Set if the call would be cheap with smaller values, so that `bytes` measures its cost. */
   readonly isOnlyLarge?: true;
-  /** The estimated memory that the call keeps between its steps, outside the memory budget. */
-  readonly workingBytes?: number;
 }
 
 /** Cost classes by operation. Every call needs this lookup, and a Map is faster than an object. */
@@ -81,15 +76,9 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
     case "history":
       return params.revision === undefined ? null : READ;
     case "listing":
-      return isLongListing(params) ? costOfListing(name, params) : null;
+      return isLongListing(params) ? READ : null;
   }
 }
-
-/** A page of locks waits for the leader's report of keep-alives while further pages are read. */
-const costOfListing = (name: OperationName, { limit }: Params): Cost =>
-  name === "lock.list" && typeof limit === "number"
-    ? { ...READ, workingBytes: limit * LISTED_LOCK_BYTES }
-    : READ;
 
 const costOfValues = (bytes: number): Cost | null =>
   bytes > LARGE_VALUE_BYTES ? { isRead: false, bytes, isOnlyLarge: true } : null;

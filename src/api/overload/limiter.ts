@@ -60,7 +60,7 @@ export interface LimitedCall {
   readonly bytes: number;
   /** See `Cost.isOnlyLarge`. */
   readonly isOnlyLarge?: boolean;
-  /** See `Cost.workingBytes`. A queued call does not use this memory yet. */
+  /** See `Coordinator.workingBytes`. A queued call does not use this memory yet. */
   readonly workingBytes?: number;
   /** False for a call that is queued only to keep the order of its connection. */
   readonly takesSlot: boolean;

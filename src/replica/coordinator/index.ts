@@ -420,6 +420,8 @@ export interface Coordinator {
   readonly features: readonly string[];
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
+  /** Estimates the memory that a call would keep between its steps, outside the memory budget. */
+  workingBytes(operation: OperationName, params: object): number;
   /**
    * Returns this node's version of a key, as the condition for a delete. The version may be stale.
    * Returns undefined if the key does not exist, or if the caller may not delete it.

@@ -71,11 +71,15 @@ export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
     const { core } = call;
     // The leader's replies for many calls may arrive together. Queue the search as a long read
     // again, so that those searches do not all run in one event-loop iteration.
-    core.lastKeepAlives.of(leasesOf(call, name), lastKeepAlives =>
-      asLongRead(call, () => {
-        const found = explain(core, { name, diagnosed, lastKeepAlives, sees: seenBy(call) });
-        call.succeed({ ...found, ...core.diagnosis.lastKnown() });
-      }),
+    core.lastKeepAlives.of(
+      leasesOf(call, name),
+      lastKeepAlives =>
+        asLongRead(call, () => {
+          const found = explain(core, { name, diagnosed, lastKeepAlives, sees: seenBy(call) });
+          call.succeed({ ...found, ...core.diagnosis.lastKnown() });
+        }),
+      // The verdict depends on the report, and no page waits for it.
+      0,
     );
   });
 

@@ -19,6 +19,11 @@ export const MAX_SILENT = MAX_LEASES;
 /** The number of leases that are visited in one event-loop iteration. */
 const SLICE = 20_000;
 const LEASE_BYTES = 16;
+/**
+ * Callers keep their pages until the leader replies, which takes seconds if the leader hangs. While
+ * this many rows are waiting, further callers with a page get no report.
+ */
+const MAX_WAITING_ROWS = 100_000;
 
 /** A lease whose client has been silent for half of the TTL, or longer. */
 export interface SilentLease extends LastKeepAlive {
@@ -114,6 +119,7 @@ export class LastKeepAlives {
   readonly #parts: LastKeepAlivesParts;
   /** The callbacks waiting for the current scan of all leases, or null if no scan is running. */
   #asking: ((leases: Silent) => void)[] | null = null;
+  #waitingRows = 0;
 
   constructor(parts: LastKeepAlivesParts) {
     this.#parts = parts;
@@ -136,29 +142,34 @@ export class LastKeepAlives {
 
   /**
    * Passes the known last keep-alive of each lease to `done`. Calls `done` once, possibly
-   * synchronously.
+   * synchronously. `rows` is the length of the page that the caller keeps until then.
    */
   of(
     leases: readonly string[],
     done: (lastKeepAlives: ReadonlyMap<string, LastKeepAlive>) => void,
+    rows = leases.length,
   ): void {
     const asked = [...new Set(leases)].filter(lease => lease !== "").slice(0, MAX_LEASES);
     const found = new Map<string, LastKeepAlive>();
     const answered = (lastKeepAlives: KeepAliveReport): void => {
+      this.#waitingRows -= rows;
       asked.forEach((lease, at) => {
         const lastKeepAlive = lastKeepAlives?.[at] ?? null;
         if (lastKeepAlive !== null) found.set(lease, lastKeepAlive);
       });
       done(found);
     };
+    const hasRoom = rows === 0 || this.#waitingRows < MAX_WAITING_ROWS;
+    this.#waitingRows += rows;
     const isSent =
+      hasRoom &&
       asked.length > 0 &&
       this.#parts.rpc.callLeader<readonly string[], KeepAliveReport>(
         LAST_KEEP_ALIVES,
         asked,
         answered,
       );
-    if (!isSent) done(found);
+    if (!isSent) answered(null);
   }
 
   /** Reports silent leases that have lock requests or items, or null if no leader has answered. */

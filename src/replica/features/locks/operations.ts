@@ -161,7 +161,8 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
     const { revision } = core.machine;
     const now = core.clusterNowMs();
     const quietForMs = core.quietForMs();
-    withLastKeepAlives(core, [...queue.holders, ...queue.waiters], lastKeepAlives =>
+    const requests = [...queue.holders, ...queue.waiters];
+    withLastKeepAlives(core, requests, requests.length, lastKeepAlives =>
       call.succeed({
         name,
         rule: { ...queue.rule },
@@ -188,11 +189,13 @@ const MAX_LAST_KEEP_ALIVES = 200;
 function withLastKeepAlives(
   { lastKeepAlives }: ReplicaCore,
   requests: readonly LockRequestView[],
+  rows: number,
   use: (lastKeepAlives: KeepAliveReport) => void,
 ): void {
   lastKeepAlives.of(
     requests.slice(0, MAX_LAST_KEEP_ALIVES).map(({ lease }) => lease),
     use,
+    rows,
   );
 }
 
@@ -204,6 +207,11 @@ export const list: Handler<"lock.list"> = (call, params) => {
     return;
   }
   const read = (): void => {
+    // The call's slot was freed at the disconnect, so nothing limits the number of such pages.
+    if (call.connection.hasLeft) {
+      call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+      return;
+    }
     const { queues, more, next } = hidesNames(call)
       ? listVisible(call, params)
       : listLocks(core.machine.state, prefix, after, limit, owner);
@@ -249,7 +257,8 @@ function answerList(
     }));
     call.succeed({ locks, ...page, ...core.diagnosis.lastKnown(), revision });
   };
-  withLastKeepAlives(core, holders, lastKeepAlives => {
+  const rows = queues.reduce((sum, queue) => sum + queue.holders.length, 0);
+  withLastKeepAlives(core, holders, rows, lastKeepAlives => {
     // Building a long response takes as long as reading the page, so it is a step of its own.
     if (queues.length <= DEFAULT_SHOWN) respond(lastKeepAlives);
     else withState(call, { consistency: "serializable" }, () => respond(lastKeepAlives), true);

@@ -1,6 +1,6 @@
 /** The coordinator of a replica, through which the API layers open connections and read status. */
 
-import type { PushedEvent } from "holdfast-protocol";
+import type { OperationName, PushedEvent } from "holdfast-protocol";
 import { budgetsOf, SINCE } from "../../../state/index.js";
 import type {
   Caller,
@@ -34,6 +34,7 @@ import { copyKeyspace } from "../snapshots/keyspace-copy.js";
 import { CopyState } from "../snapshots/state-copy.js";
 import { dispatcher } from "./dispatcher.js";
 import { RequestNumbers } from "./request-numbers.js";
+import { workingBytes } from "./working-bytes.js";
 
 export class NodeCoordinator implements Coordinator {
   readonly #core: ReplicaCore;
@@ -122,6 +123,10 @@ export class NodeCoordinator implements Coordinator {
 
   keysIn(range: KeyRange): number {
     return keysIn(this.#core.machine, range);
+  }
+
+  workingBytes(operation: OperationName, params: object): number {
+    return workingBytes(this.#core.machine, operation, params);
   }
 
   versionToDelete(key: string, caller: Caller | null): KeyVersion | undefined {
