@@ -13,7 +13,7 @@ import { type Measured, REPOSITORY } from "../result-file.js";
 import { isBalancer } from "../silent-faults/cases.js";
 import { MEASURED_KINDS, seconds } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
-import { PARTS, type Part, type PartName } from "./parts.js";
+import { PARTS, type PartName } from "./parts.js";
 import { longest, queueCells, SECTIONS } from "./sections.js";
 import { table } from "./table.js";
 
@@ -38,10 +38,6 @@ export function readResult(results: string, name: ResultName): Published | null 
   const file = join(results, `${name}.json`);
   return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as Published) : null;
 }
-
-/** Whether the part did not exist at the last full run, and so has an origin of its own. */
-export const isAddedLater = (results: string, { addedAfter }: Part): boolean =>
-  addedAfter !== undefined && addedAfter === readResult(results, "load")?.commit;
 
 function hardware({ machine: { cpu, cores, memoryGib, node } }: Measured): string {
   return `${cores} cores (${cpu}) with ${memoryGib} GiB of memory and Node ${node.slice(1)}`;
@@ -102,18 +98,12 @@ function documentsSection(runs: readonly Measured[]): string[] {
 
 /** Returns the generated part of docs/PERFORMANCE.md for the files in the folder `results`. */
 export function figures(results: string): string {
-  const parts = PARTS.map(part => ({
-    name: part.name,
-    run: readResult(results, part.name),
-    isLater: isAddedLater(results, part),
-  }));
+  const parts = PARTS.map(({ name }) => ({ name, run: readResult(results, name) }));
   const runs = parts.flatMap(({ name, run }) => (run === null ? [] : [{ name, run }]));
-  const together = parts.flatMap(({ run, isLater }) => (run === null || isLater ? [] : [run]));
-  const sections = parts.flatMap(({ name, run, isLater }) => {
+  const sections = parts.flatMap(({ name, run }) => {
     const { heading, blocks } = SECTIONS[name];
     const missing = `This has not been measured yet. Run \`npm run bench -- all ${name}\`.`;
-    if (run === null) return [`## ${heading}`, missing];
-    return [`## ${heading}`, ...(isLater ? [origin([run])] : []), ...blocks(run as never)];
+    return [`## ${heading}`, ...(run === null ? [missing] : blocks(run as never))];
   });
   const documents = DOCUMENT_RESULTS.flatMap(name => {
     const run = readResult(results, name);
@@ -122,7 +112,14 @@ export function figures(results: string): string {
   const subject = "Unless a section names its own machine, its figures";
   const head = ["Result", "Date", "Commit", "Load average before the run", "Duration"];
   const blocks = [
-    ...(together.length === 0 ? [] : [origin(together, subject)]),
+    ...(runs.length === 0
+      ? []
+      : [
+          origin(
+            runs.map(({ run }) => run),
+            subject,
+          ),
+        ]),
     ...sections,
     ...documentsSection(documents.map(({ run }) => run)),
     "## Runs and versions",

@@ -10,11 +10,6 @@ export interface Part {
   readonly seconds: number;
   /** The other systems that the result must include. */
   readonly peers: readonly string[];
-  /**
-   * Set for a part that was added after the last full run, which measured this commit. Until the
-   * next full run, the part's section names its own commit and machine.
-   */
-  readonly addedAfter?: string;
 }
 
 export const PARTS = [
@@ -74,7 +69,6 @@ export const PARTS = [
     quick: ["--items=200", "--keys=100", "--replacements=1000", "--rounds=1"],
     seconds: 150,
     peers: ["bullmq", "redis"],
-    addedAfter: "b12e6391",
   },
   {
     name: "partitions",

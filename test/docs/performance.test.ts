@@ -9,7 +9,6 @@ import {
   DOCUMENT_RESULTS,
   figures,
   headline,
-  isAddedLater,
   readResult,
   withFigures,
 } from "../../bench/publish/page.js";
@@ -39,11 +38,10 @@ describe("the published figures", () => {
   });
 
   test("all come from one commit and one machine", () => {
-    const origins = PARTS.flatMap(part => {
-      const run = readResult(RESULTS, part.name);
-      expect(run?.commit, part.name).toMatch(/^[0-9a-f]{8}$/);
-      if (isAddedLater(RESULTS, part)) return [];
-      return [{ commit: run?.commit, ...run?.machine, load: null }];
+    const origins = PARTS.map(({ name }) => {
+      const run = readResult(RESULTS, name);
+      expect(run?.commit, name).toMatch(/^[0-9a-f]{8}$/);
+      return { commit: run?.commit, ...run?.machine, load: null };
     });
     expect(origins).toEqual(origins.map(() => origins[0]));
   });
@@ -178,12 +176,6 @@ describe("the generator", () => {
     const folder = folderWith({ "load.json": load, "failover.json": { ...failover, ...other } });
     for (const written of [figures(folder), headline(folder)])
       expect(written).toContain("different commits or machines");
-  });
-
-  test("lets a new part have its own origin only until the next full run", () => {
-    const folder = folderWith({ "load.json": load });
-    expect(isAddedLater(folder, { ...PARTS[1], addedAfter: load.commit })).toBe(true);
-    expect(isAddedLater(folder, { ...PARTS[1], addedAfter: "4567abcd" })).toBe(false);
   });
 
   test("rejects a page without markers", () => {
