@@ -29,7 +29,9 @@ function makeNode(limits: Partial<ApiLimits> = {}) {
       return () => void timers.delete(timer);
     },
   };
+  const position = { revision: 1, term: 1, hasLeader: true };
   const coordinator = {
+    position: () => position,
     keysIn: () => Number.POSITIVE_INFINITY,
     workingBytes: (_name: string, { limit = 0 }: { limit?: number }) => 200 * limit,
   };
@@ -58,6 +60,9 @@ function makeNode(limits: Partial<ApiLimits> = {}) {
   return {
     calls,
     timers,
+    position,
+    fail: (key: string, code: "UNAVAILABLE" | "CANCELLED") =>
+      started.get(key)?.({ ok: false, failure: { code, message: "" } }),
     rejected,
     cancelled,
     send,
@@ -251,4 +256,45 @@ test("only a few long pages of locks are in memory, however high the adaptive li
   for (let n = 0; n < 92; n++) node.respond(`b${n}`);
   expect(node.started()).toMatch(/b99$/);
   expect(node.rejected).toEqual([]);
+});
+
+describe("without a leader, a queued listing", () => {
+  const LARGE = { limit: 10_000 };
+  function withRunningListing() {
+    const node = makeNode({ maxRunningCallBytes: 1_000_000 });
+    node.position.hasLeader = false;
+    node.send("a", "lock.list", LARGE);
+    return node;
+  }
+
+  test("fails with the running one, and makes room for other reads", () => {
+    const node = withRunningListing();
+    const keys = Array.from({ length: 5_000 }, (_, n) => `b${n}`);
+    for (const key of keys) node.send(key, "lock.list", LARGE);
+    node.send("b-other", "lock.list");
+    node.fail("a", "UNAVAILABLE");
+    for (const _ of keys) node.advance(0);
+    expect(node.rejected).toEqual(["a", ...keys].map(key => `${key} UNAVAILABLE`));
+    expect(node.started()).toBe("a b-other");
+  });
+
+  test.each([
+    ["it is small", { limit: 500 }, "UNAVAILABLE", false],
+    ["it is serializable", { ...LARGE, consistency: "serializable" }, "UNAVAILABLE", false],
+    ["the running one was cancelled", LARGE, "CANCELLED", false],
+    ["a leader has been elected", LARGE, "UNAVAILABLE", true],
+  ] as const)("runs if %s", (_, params, code, hasLeader) => {
+    const node = withRunningListing();
+    node.send("b", "lock.list", params);
+    node.position.hasLeader = hasLeader;
+    node.fail("a", code);
+    expect(node.started()).toBe("a b");
+  });
+
+  test("runs if it arrived after the failure", () => {
+    const node = withRunningListing();
+    node.fail("a", "UNAVAILABLE");
+    node.send("b", "lock.list", LARGE);
+    expect(node.started()).toBe("a b");
+  });
 });

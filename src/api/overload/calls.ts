@@ -23,6 +23,7 @@ import type { ClientSource, Source } from "../../transport/fairness/source.js";
 import type { Params } from "../calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "../limits.js";
 import { costOf, type KeysIn } from "./cost.js";
+import { LeaderlessListings } from "./leaderless-listings.js";
 import { CallLimiter, type Ending } from "./limiter.js";
 
 const overloaded = (what: string): Failure => ({
@@ -51,7 +52,7 @@ const isOrdered = (name: OperationName): boolean => OPERATION_TABLE[name].retry 
 interface FairCallsOptions {
   readonly clock: Clock;
   /** If absent, every range is assumed to be large, and no call keeps memory. */
-  readonly coordinator?: Pick<Coordinator, "keysIn" | "workingBytes">;
+  readonly coordinator?: Pick<Coordinator, "keysIn" | "workingBytes" | "position">;
   readonly limits?: ApiLimits;
 }
 
@@ -60,10 +61,13 @@ export class FairCalls {
   readonly #writes: CallLimiter;
   readonly #coordinator: FairCallsOptions["coordinator"];
   readonly #keysIn: KeysIn | undefined;
+  readonly #leaderless: LeaderlessListings;
 
   constructor({ clock, coordinator, limits = API_LIMITS }: FairCallsOptions) {
     this.#coordinator = coordinator;
     this.#keysIn = coordinator && (range => coordinator.keysIn(range));
+    const hasLeader = (): boolean => coordinator?.position().hasLeader ?? true;
+    this.#leaderless = new LeaderlessListings(clock, limits, hasLeader);
     this.#reads = new CallLimiter({
       clock,
       firstRunning: 4,
@@ -103,14 +107,16 @@ export class FairCalls {
     if (cost === null && !isBehind) return connection.call(name, params, context, done);
     const isRead = cost?.isRead === true && !isBehind;
     const deferred = new DeferredCall();
+    const workingBytes = this.#coordinator?.workingBytes(name, params) ?? 0;
+    const target = this.#leaderless.guard(connection, params, workingBytes);
     (isRead ? this.#reads : this.#writes).run({
       source,
       bytes: cost?.bytes ?? 0,
       isOnlyLarge: cost?.isOnlyLarge === true,
-      workingBytes: this.#coordinator?.workingBytes(name, params) ?? 0,
+      workingBytes,
       takesSlot: cost !== null,
       start: over => {
-        const call = connection.call(name, params, context, outcome => {
+        const call = target.call(name, params, context, outcome => {
           over(endingOf(outcome));
           done(outcome);
         });

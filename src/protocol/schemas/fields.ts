@@ -248,7 +248,7 @@ export const Holder = record(
     remainingMs: Type.Optional(RemainingMs),
     aliveMs: Type.Optional(
       count(
-        "How long ago the client last renewed the lease. Absent if there is no leader, or if a new leader has not received a keep-alive yet.",
+        "How long ago the client last renewed the lease. Absent if the leader is unavailable or has not received a keep-alive yet, or if too many listings are waiting for its reply.",
       ),
     ),
     asked: Type.Optional(Asked),
