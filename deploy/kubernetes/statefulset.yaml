@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "190ee20c5f3c0e20" }
+  annotations: { holdfast/rollout-checksum: "cbc5273c4b6d8cbf" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
@@ -67,7 +67,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: holdfast }
       containers:
         - name: holdfast
-          image: "holdfast:0.10.0"
+          image: "holdfast:0.11.0"
           env:
             - name: HOLDFAST_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
