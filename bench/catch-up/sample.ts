@@ -12,20 +12,29 @@ export interface Sample {
   readonly diskMb: number;
 }
 
-export async function sample(url: string, directory: string): Promise<Sample> {
+/** Returns a metric's value, or NaN if the node did not report the metric. */
+export type Metrics = (name: string) => number;
+
+export async function readMetrics(url: string): Promise<Metrics> {
   const page = await fetch(`${url}/metrics`, { signal: AbortSignal.timeout(3_000) })
     .then(response => response.text())
     .catch(() => "");
-  const metric = (name: string): number => Number(new RegExp(`^${name} (.+)`, "m").exec(page)?.[1]);
-  const diskBytes = readdirSync(directory)
+  return name => Number(new RegExp(`^${name} (.+)`, "m").exec(page)?.[1]);
+}
+
+export const directoryBytes = (directory: string): number =>
+  readdirSync(directory)
     .map(name => statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0)
     .reduce((sum, size) => sum + size, 0);
+
+export async function sample(url: string, directory: string): Promise<Sample> {
+  const metric = await readMetrics(url);
   return {
     term: metric("holdfast_term"),
     applied: metric("holdfast_applied_index"),
     snapshot: metric("holdfast_snapshot_index"),
     installed: metric("holdfast_snapshots_installed_total"),
     memoryMb: Math.round(metric("process_resident_memory_bytes") / 1e6),
-    diskMb: Math.round(diskBytes / 1e6),
+    diskMb: Math.round(directoryBytes(directory) / 1e6),
   };
 }

@@ -23,6 +23,11 @@ export interface PlannedNode {
   start(options?: readonly string[]): ChildProcess;
 }
 
+export interface HoldfastNode extends PlannedNode {
+  /** The node's command-line flags, for a caller that starts the process itself. */
+  readonly flags: readonly string[];
+}
+
 /** The nodes, not started yet. Data and logs are below `directory`, which the caller removes. */
 export async function planHoldfast(
   directory: string,
@@ -30,7 +35,7 @@ export async function planHoldfast(
   more: readonly string[] = [],
   program = PROGRAM,
   count = 3,
-): Promise<readonly PlannedNode[]> {
+): Promise<readonly HoldfastNode[]> {
   const ports = await freePorts(2 * count);
   const indexes = Array.from({ length: count }, (_, i) => i);
   const url = (at: number) => `${scheme}://127.0.0.1:${ports[at]}`;
@@ -50,7 +55,7 @@ export async function planHoldfast(
     const logFile = join(directory, `${name}.log`);
     const start = (options: readonly string[] = []) =>
       startProcess(process.execPath, [...options, program, ...flags], logFile);
-    return { name, url: url(2 * i), start };
+    return { name, url: url(2 * i), flags, start };
   });
 }
 

@@ -1,4 +1,4 @@
-/** What fills a state, one request after the other; `main.ts` says until when. And what empties it. */
+/** The requests with which `fill-run.ts` fills a state, and the requests that empty it again. */
 
 export interface Request {
   readonly op: string;

@@ -1,166 +1,97 @@
 /**
- * `npm run bench -- memory`: fills a cluster of three real processes with small heaps until writes
- * are refused (`STATE_FULL`), and fails if a node ends. Then deleting must make room, each node
- * must return with the full state, and one that was away must catch up by a snapshot.
+ * `npm run bench -- memory`: checks that full nodes run, restart and catch up within the memory of
+ * their containers, and exits with 1 if a trial fails. See ../README.md. Each trial is a process
+ * of its own, so that the clients of a crashed cluster cannot disturb the next trial.
  */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { Connection } from "./connection.js";
-import { FILLS, type Fill } from "./fills.js";
-import { type MeasuredNode, planNodes } from "./nodes.js";
+import { positive } from "../arguments.js";
+import { plan, SCENARIOS, type Task, type ValueSizes } from "./plan.js";
+import type { Outcome } from "./trial-run.js";
+
+const beside = (file: string): string => fileURLToPath(new URL(file, import.meta.url));
+const NAMES = ["fill", ...SCENARIOS];
 
 const { values: flags } = parseArgs({
   options: {
-    /** MiB of each node's heap. */
-    heaps: { type: "string", default: "256,256,256" },
-    /** Names of `FILLS`, one after the other. */
-    fill: { type: "string", default: "groups,keys" },
-    /** Connections to each node that stay open meanwhile, each with a watch. */
-    watches: { type: "string", default: "0" },
+    scenarios: { type: "string", default: NAMES.join(",") },
+    containers: { type: "string" },
+    values: { type: "string" },
+    "disk-latency-ms": { type: "string" },
+    seconds: { type: "string" },
+    kills: { type: "string", default: "20" },
+    seed: { type: "string", default: "1" },
+    program: { type: "string", default: beside("../../cjs/holdfast.cjs") },
+    // The remaining options are passed to `fill-run.ts`.
+    heaps: { type: "string" },
+    fill: { type: "string" },
+    watches: { type: "string" },
   },
 });
 
-/** Refusals in a row after which the state counts as full. */
-const REFUSALS = 200;
-const FULL = ["STATE_FULL", "QUEUE_FULL"];
-/** For so long, and for so much log, the leader keeps entries for a follower that is away. */
-const KEPT_MS = 35_000;
-const REWRITES = 2_000;
+const scenarios = flags.scenarios.split(",");
+const unknown = scenarios.find(name => !NAMES.includes(name));
+if (unknown !== undefined)
+  throw new Error(`unknown scenario "${unknown}"; choose from ${NAMES.join(", ")}`);
+const program = resolve(flags.program);
+if (!existsSync(program)) throw new Error(`${program} does not exist; build it first`);
 
-const fills = flags.fill.split(",").map(name => {
-  const fill = FILLS[name];
-  if (fill === undefined) throw new Error(`no such fill; there are ${Object.keys(FILLS)}`);
-  return [name, fill] as const;
-});
+const valueSizes = (text: string): ValueSizes =>
+  text === "json" || text === "mixed" ? text : positive("values", text);
+const latencyMs = (text: string): number => (text === "0" ? 0 : positive("disk-latency-ms", text));
+const tasks = plan({
+  scenarios,
+  containersMib: flags.containers?.split(",").map(text => positive("containers", text)),
+  values: flags.values?.split(",").map(valueSizes),
+  diskLatenciesMs: flags["disk-latency-ms"]?.split(",").map(latencyMs),
+}).map(
+  (setting): Task => ({
+    ...setting,
+    program,
+    seed: positive("seed", flags.seed),
+    seconds: positive("seconds", flags.seconds ?? `${30 * Math.ceil(setting.containerMib / 512)}`),
+    kills: positive("kills", flags.kills),
+  }),
+);
 
-const directory = mkdtempSync(join(tmpdir(), "holdfast-memory-"));
-const nodes = await planNodes(directory, flags.heaps.split(",").map(Number));
+let running: ChildProcess | null = null;
+let isInterrupted = false;
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+  process.on(signal, () => {
+    isInterrupted = true;
+    running?.kill(signal);
+  });
 
-async function show(what: string): Promise<void> {
-  const ended = nodes.find(node => node.ended !== null)?.ended;
-  if (ended !== undefined) throw new Error(`${what}: ${ended}`);
-  const measured = await Promise.all(nodes.map(node => node.measure()));
-  console.log(what);
-  console.table(Object.fromEntries(nodes.map(({ name }, i) => [name, measured[i]])));
+const rows: Record<string, object> = {};
+
+async function run(name: string, file: string, args: readonly string[]): Promise<void> {
+  console.log(`\n${name}`);
+  const beganMs = performance.now();
+  let outcome = null as Outcome | null;
+  // The clients would warn at every kill that no node can be reached.
+  const execArgv = ["--disable-warning=HoldfastWarning"];
+  running = fork(beside(file), args, { execArgv }).on("message", (message: Outcome) => {
+    outcome = message;
+  });
+  const [code] = await once(running, "close");
+  if (isInterrupted) process.exit(1);
+  if (code !== 0) process.exitCode = 1;
+  const seconds = Math.round((performance.now() - beganMs) / 1_000);
+  rows[name] = { result: code === 0 ? "ok" : "FAILED", seconds, ...outcome };
 }
 
-const READ = { op: "kv.get", params: { key: "one-more" } };
-
-/** Sends requests to each of `to` until `isOver`, and counts their outcomes. */
-async function send(
-  to: readonly MeasuredNode[],
-  fill: Omit<Fill, "release">,
-  isOver: (outcomes: Readonly<Record<string, number>>) => boolean,
-): Promise<void> {
-  const outcomes: Record<string, number> = {};
-  let sent = 0;
-  const isEnded = () => nodes.some(({ ended }) => ended !== null) || isOver(outcomes);
-  const call = async (connection: Connection): Promise<string> => {
-    const { code } = await connection.call(fill.request(++sent));
-    outcomes[code] = (outcomes[code] ?? 0) + 1;
-    return code;
-  };
-  const useConnection = async (connection: Connection): Promise<void> => {
-    let left = fill.perConnection ?? Number.POSITIVE_INFINITY;
-    const worker = async (): Promise<void> => {
-      while (!isEnded() && connection.isOpen && left-- > 0) {
-        const response = call(connection);
-        // A read sets the pace of requests that wait.
-        if (fill.waits === true) await connection.call(READ);
-        else if ((await response) !== "ok") await sleep(50);
-      }
-    };
-    await Promise.all(Array.from({ length: fill.inFlight }, worker));
-  };
-  const useNode = async ({ url }: MeasuredNode): Promise<void> => {
-    while (!isEnded()) {
-      const connection = await Connection.open(url);
-      if (connection === null) return;
-      // It stays open, with its leases and waiting requests, until the node stops.
-      await useConnection(connection);
-    }
-  };
-  await Promise.all(to.map(useNode));
-  console.log(JSON.stringify(outcomes));
+if (scenarios.includes("fill")) {
+  const given = (["heaps", "fill", "watches"] as const).filter(name => flags[name] !== undefined);
+  const args = given.map(name => `--${name}=${flags[name]}`);
+  await run("fill", "fill-run.js", [...args, `--program=${join(dirname(program), "node.cjs")}`]);
 }
-
-/** Opens `flags.watches` connections to a node. They stay open until it stops. */
-async function watch({ url }: MeasuredNode): Promise<void> {
-  for (let opened = 0; opened < Number(flags.watches); opened++) {
-    const connection = await Connection.open(url);
-    const params = { key: `watched/${opened}` };
-    const code = (await connection?.call({ op: "watch.start", params }))?.code;
-    if (code !== "ok") throw new Error(`watch ${opened} at ${url}: ${code}`);
-  }
+for (const task of tasks) {
+  const { scenario, containerMib, values, diskLatencyMs } = task;
+  const name = `${scenario}, ${containerMib} MiB, ${values}, ${diskLatencyMs} ms`;
+  await run(name, "trial-run.js", [JSON.stringify(task)]);
 }
-
-const isFull = (outcomes: Readonly<Record<string, number>>): boolean =>
-  FULL.some(code => (outcomes[code] ?? 0) >= REFUSALS);
-
-/** Parts of the state are used and removed until a large value has room again. */
-async function makeRoom({ release }: Fill): Promise<void> {
-  const connection = await Connection.open(nodes[0]?.url ?? "");
-  if (connection === null) throw new Error("n1 does not listen");
-  const put = { op: "kv.put", params: { key: "one-more", value: "v".repeat(100_000) } };
-  for (let pages = 0; (await connection.call(put)).code !== "ok"; pages++) {
-    if (pages > 200) throw new Error("deleting makes no room");
-    const { ok } = await connection.call(release.list);
-    for (const requests of release.steps(ok)) {
-      const outcomes = await Promise.all(requests.map(request => connection.call(request)));
-      const refused = outcomes.find(({ code }) => code !== "ok");
-      if (refused !== undefined) throw new Error(`${requests[0]?.op}: ${refused.code}`);
-    }
-  }
-  connection.close();
-}
-
-try {
-  for (const node of nodes) node.start();
-  await Promise.all(nodes.map(node => node.ready()));
-  await Promise.all(nodes.map(watch));
-  for (const [name, fill] of fills) {
-    await send(nodes, fill, isFull);
-    await show(`full of ${name}`);
-  }
-  for (const [, fill] of fills.slice(-1)) await makeRoom(fill);
-  await show("after deletions");
-  for (const node of nodes) {
-    const begunMs = performance.now();
-    await node.stop();
-    node.start();
-    await node.ready();
-    await show(`${node.name} was restarted in ${Math.round(performance.now() - begunMs)} ms`);
-  }
-  const [away, ...others] = nodes;
-  if (away === undefined) throw new Error("there are no nodes");
-  await away.stop();
-  const awaySinceMs = performance.now();
-  const rewrite = { op: "kv.put", params: { key: "one-more", value: "v".repeat(100_000) } };
-  const again = { request: () => rewrite, inFlight: 8 };
-  const isLong = () => performance.now() - awaySinceMs > KEPT_MS;
-  await send(others, again, ({ ok = 0 }) => isLong() && ok > REWRITES);
-  away.start();
-  await away.ready();
-  if (away.ended === `${away.name} has ended: 1`) {
-    // Without room for a second state it ends in order (RESTART_NEEDED), and is started again.
-    console.log(away.ended);
-    away.start();
-    await away.ready();
-  }
-  await show(`${away.name} was away`);
-} catch (error) {
-  for (const { name } of nodes) {
-    const lines = readFileSync(join(directory, `${name}.log`), "utf8")
-      .trimEnd()
-      .split("\n");
-    console.error(name, lines.slice(-5).join("\n   "));
-  }
-  console.error(error);
-  process.exitCode = 1;
-} finally {
-  await Promise.all(nodes.map(node => node.stop()));
-  rmSync(directory, { recursive: true, force: true });
-}
+console.table(rows);

@@ -73,8 +73,9 @@ export class MeasuredNode {
 export async function planNodes(
   directory: string,
   heapsMib: readonly number[],
+  program?: string,
 ): Promise<readonly MeasuredNode[]> {
-  const planned = await planHoldfast(directory);
+  const planned = await planHoldfast(directory, "http", [], program);
   if (heapsMib.length !== planned.length)
     throw new Error(`there are ${planned.length} nodes, and heaps for ${heapsMib.length}`);
   return planned.map((node, i) => new MeasuredNode(node, heapsMib[i] as number));

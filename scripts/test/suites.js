@@ -368,7 +368,7 @@ export const SUITES = [
   },
   {
     name: "memory",
-    about: "nodes with small heaps are filled, restarted and caught up (release check)",
+    about: "full nodes run, restart and catch up within their containers (release check)",
     isForRelease: true,
     benchmark: "dist/bench/memory/main.js",
     covers: [],
