@@ -1,4 +1,6 @@
-/** The scenario `restart`: a node that is stopped under load starts in the memory that it ran in. */
+/**
+ * The scenario `restart`: a node that is stopped under load starts in the memory that it ran in.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { type ContainerNode, MIB } from "./container-node.js";
 import type { Trial } from "./trial.js";

@@ -11,6 +11,8 @@ export const SHARED_LIMITS = {
   maxEntryBytes: 4 * MIB,
   /** The maximum size of a request from one node to another. */
   maxAskBytes: 8 * MIB,
+  /** While a snapshot is written, the log may grow by this much more than the snapshot. */
+  snapshotLeadBytes: 128 * MIB,
   /**
    * The maximum amount of unsent data on a client connection. Above this limit, the client's read
    * requests are rejected. At twice the limit, the connection is closed.

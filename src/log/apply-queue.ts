@@ -3,6 +3,10 @@
  * restore a snapshot, the snapshot takes its place in that order. The queue also tracks the index,
  * term and configuration of the host's state, which together identify a snapshot of that state.
  * Only the loop calls this class.
+ *
+ * The oldest entries may be only on disk, after a start and while the host is far behind:
+ *
+ *     applied: up to `index`     on disk: up to `#storedUntil`     in memory: the rest
  */
 import { assert } from "../base/assert.js";
 import { type LogIndex, logIndex, type Term, term } from "../base/ids.js";
@@ -15,8 +19,19 @@ import {
   type SnapshotMetadata,
 } from "../raft/message/index.js";
 import type { LogHost, SnapshotSource } from "./port/index.js";
+import type { StoredEntries } from "./stored-entries.js";
 
 const NO_PAYLOAD = new Uint8Array(0);
+/** The memory of an entry in addition to its payload. */
+const ENTRY_BYTES = 64;
+
+const sizeOf = ({ payload }: Entry): number => payload.length + ENTRY_BYTES;
+
+function bytesOf(entries: readonly Entry[]): number {
+  let bytes = 0;
+  for (const entry of entries) bytes += sizeOf(entry);
+  return bytes;
+}
 
 /** Events for the loop. */
 export interface ApplyQueueEvents {
@@ -34,13 +49,32 @@ export interface ApplyQueueEvents {
   resumed(): void;
 }
 
+/** The log that a node has found on its disk. */
+export interface ApplyQueueStart {
+  /** The configuration before the first entry. */
+  readonly configuration: Configuration;
+  readonly stored: StoredEntries;
+  /** The last entry that is only on disk. The first `push` continues after it. */
+  readonly storedUntil: LogIndex;
+}
+
 export class ApplyQueue {
   readonly #host: LogHost;
   readonly #events: ApplyQueueEvents;
   readonly #queue = new Ring<readonly Entry[]>();
   /** The number of entries in the queue's oldest slice that have been passed to the host. */
   #position = 0;
+  readonly #stored: StoredEntries;
+  #storedUntil: LogIndex;
+  /** The entries up to this index were never pushed. */
+  readonly #pushedAfter: LogIndex;
+  /** The size of the slices in `#queue`. */
+  #queuedBytes = 0;
+  #backlogBytes = 0;
+  #backlogAtPause: number | null = null;
   #restoring = false;
+  /** The index of the last snapshot that the host was given. */
+  #restoringIndex = 0;
   #isHeld = false;
   /** True while the host has applied only a part of the last entry. */
   #isMidEntry = false;
@@ -48,11 +82,13 @@ export class ApplyQueue {
   #term: Term = term(0);
   #configuration: Configuration;
 
-  /** `base` is the configuration before the first entry. */
-  constructor(host: LogHost, base: Configuration, events: ApplyQueueEvents) {
+  constructor(host: LogHost, start: ApplyQueueStart, events: ApplyQueueEvents) {
     this.#host = host;
     this.#events = events;
-    this.#configuration = base;
+    this.#configuration = start.configuration;
+    this.#stored = start.stored;
+    this.#storedUntil = start.storedUntil;
+    this.#pushedAfter = start.storedUntil;
   }
 
   /** The configuration at the last index that was passed to the host. */
@@ -80,9 +116,37 @@ export class ApplyQueue {
   /** True if the next slice has something to apply. */
   get ready(): boolean {
     if (this.#isMidEntry) return true;
-    if (this.#queue.length === 0 || this.#restoring) return false;
-    this.#isHeld = this.#host.mayApply?.(logIndex(this.#index + 1)) === false;
-    return !this.#isHeld;
+    if (this.#restoring || (this.#queue.length === 0 && !this.#readsDisk)) return false;
+    const next = logIndex(this.#index + 1);
+    this.#isHeld = this.#host.mayApply?.(next) === false;
+    if (this.#isHeld || this.#pauses()) return false;
+    return !this.#readsDisk || this.#stored.load(next, this.#storedUntil);
+  }
+
+  #pauses(): boolean {
+    const isPaused = this.#host.isPaused?.() === true;
+    if (isPaused) this.#backlogAtPause ??= this.#backlogBytes;
+    return isPaused;
+  }
+
+  /** The backlog when the host first paused, or null if it has applied everything since. */
+  get backlogAtPause(): number | null {
+    return this.#backlogAtPause;
+  }
+
+  get #readsDisk(): boolean {
+    return this.#index < this.#storedUntil;
+  }
+
+  /** The index after which unapplied entries are only on disk, or infinity if there are none. */
+  get storedAfter(): number {
+    const index = Math.max(this.#index, this.#restoringIndex);
+    return index < this.#storedUntil ? index : Number.POSITIVE_INFINITY;
+  }
+
+  /** The size of the entries that were pushed but are not applied, in memory or on disk. */
+  get backlogBytes(): number {
+    return this.#backlogBytes;
   }
 
   /** True if the host declined the next entry when it was last offered. */
@@ -95,16 +159,51 @@ export class ApplyQueue {
   }
 
   push(entries: readonly Entry[]): void {
-    if (entries.length > 0) this.#queue.push(entries);
+    if (entries.length === 0) return;
+    const bytes = bytesOf(entries);
+    this.#queue.push(entries);
+    this.#queuedBytes += bytes;
+    this.#backlogBytes += bytes;
+  }
+
+  /**
+   * If more than `maxBytes` are waiting in memory, drops the entries up to `durable`, which are
+   * read back from the disk in their turn. Returns the last dropped index, or null.
+   */
+  unload(maxBytes: number, durable: number): LogIndex | null {
+    if (this.#queuedBytes <= maxBytes) return null;
+    let dropped: LogIndex | null = null;
+    for (;;) {
+      const last = this.#queue.peek()?.at(-1);
+      if (last === undefined || last.index > durable) return dropped;
+      this.#shift();
+      this.#storedUntil = last.index;
+      dropped = last.index;
+    }
+  }
+
+  close(): void {
+    this.#stored.close();
   }
 
   /**
    * Replaces the host's state with a snapshot. The snapshot includes all entries queued earlier.
    */
   restore(metadata: SnapshotMetadata): void {
-    assert(metadata.index > this.#index, "a snapshot to be restored is ahead of the host");
     this.#queue.clear();
     this.#position = 0;
+    this.#queuedBytes = 0;
+    this.#backlogBytes = 0;
+    this.#backlogAtPause = null;
+    this.#stored.close();
+    this.#storedUntil = logIndex(0);
+    this.load(metadata);
+  }
+
+  /** Gives the host a snapshot, and keeps the waiting entries, which must follow the snapshot. */
+  load(metadata: SnapshotMetadata): void {
+    assert(metadata.index > this.#index, "a snapshot to be restored is ahead of the host");
+    this.#restoringIndex = metadata.index;
     this.#restoring = true;
     this.#isHeld = false;
     this.#events.openSnapshot(metadata, source => {
@@ -127,7 +226,9 @@ export class ApplyQueue {
     let entriesLeft = entries;
     let bytesLeft = bytes;
     while (this.ready && entriesLeft > 0 && bytesLeft > 0) {
-      const entry = this.#next();
+      const entry = this.#readsDisk ? this.#nextStored() : this.#next();
+      if (entry.index > this.#pushedAfter) this.#backlogBytes -= sizeOf(entry);
+      if (this.#backlogBytes === 0) this.#backlogAtPause = null;
       entriesLeft -= 1;
       bytesLeft -= entry.payload.length;
       this.#handOver(entry);
@@ -145,10 +246,19 @@ export class ApplyQueue {
       "the queue of the committed has no empty part",
     );
     this.#position += 1;
-    if (this.#position === part.length) {
-      this.#queue.shift();
-      this.#position = 0;
-    }
+    if (this.#position === part.length) this.#shift();
+    return entry;
+  }
+
+  #shift(): void {
+    this.#queuedBytes -= bytesOf(this.#queue.shift() ?? []);
+    this.#position = 0;
+  }
+
+  #nextStored(): Entry {
+    const entry = this.#stored.take();
+    assert(entry !== undefined, "a stored entry is loaded before it is applied");
+    if (entry.index === this.#storedUntil) this.#stored.close();
     return entry;
   }
 

@@ -58,13 +58,14 @@ export function forceNewCluster(
   const { lastIndex, lastTerm } = storage;
   const at = term(Math.max(hardState.term, lastTerm) + 1);
   assert(payload.length > 0, "only a leader's first entry is empty");
+  const configuration: Entry = {
+    term: at,
+    index: logIndex(lastIndex + 1),
+    kind: ENTRY_KIND.configuration,
+    payload: encodeConfiguration(alone),
+  };
   const added: Entry[] = [
-    {
-      term: at,
-      index: logIndex(lastIndex + 1),
-      kind: ENTRY_KIND.configuration,
-      payload: encodeConfiguration(alone),
-    },
+    configuration,
     { term: at, index: logIndex(lastIndex + 2), kind: ENTRY_KIND.normal, payload },
   ];
   const next = { term: at, votedFor: own.id };
@@ -74,7 +75,13 @@ export function forceNewCluster(
     note("warn", `forced a new single-node cluster and removed ${lost}`, {
       lastIndex,
     });
-    const after = { ...recovered, hardState: next, entries: [...entries, ...added] };
+    const configurations = [...recovered.configurations, configuration];
+    const after = {
+      ...recovered,
+      hardState: next,
+      entries: [...entries, ...added],
+      configurations,
+    };
     done({ ok: true, opened: { ...opened, recovered: after } });
   });
 }
@@ -87,15 +94,11 @@ export const nothingToForce = (): LogFailure => ({
     "omit the flag to start a new cluster",
 });
 
-/**
- * Returns the configuration that was in effect when the node stopped. `base` is the configuration
- * that applied before the first recovered entry.
- */
-export function newestConfiguration({
-  recovered,
-  base,
-}: Pick<OpenedLog, "recovered" | "base">): Configuration {
-  const isConfiguration = ({ kind }: Entry): boolean => kind === ENTRY_KIND.configuration;
-  const newest = recovered.entries.findLast(isConfiguration);
+/** Returns the configuration that was in effect at the index `upTo`, or at the end of the log. */
+export function newestConfiguration(
+  { recovered, base }: Pick<OpenedLog, "recovered" | "base">,
+  upTo: number = Number.POSITIVE_INFINITY,
+): Configuration {
+  const newest = recovered.configurations.findLast(({ index }) => index <= upTo);
   return newest === undefined ? base : decodeConfiguration(newest.payload);
 }

@@ -6,6 +6,7 @@ export {
   type EmbeddedLogOptions,
   type LogLimits,
   type LogNote,
+  withMemory,
   withTiming,
 } from "./options.js";
 export { type InitialState, restoreDirectory } from "./restored-directory.js";

@@ -11,6 +11,8 @@ import type { LogNote } from "./options.js";
 export interface LaggingFollowersParts {
   readonly raft: () => Raft;
   readonly storage: Storage;
+  /** The index after which this node still has to apply entries from its disk, or infinity. */
+  readonly unappliedAfter: () => number;
   readonly note: LogNote;
   readonly nameOf: (node: NodeId) => string;
   readonly wake: () => void;
@@ -32,7 +34,9 @@ export class LaggingFollowers implements StoredLog {
   baseFor(follower: NodeId): number {
     const cursor = this.#cursors.get(follower);
     if (cursor === null) return Number.POSITIVE_INFINITY;
-    return Math.min(this.#parts.storage.recentBase, cursor?.base ?? Number.POSITIVE_INFINITY);
+    const { storage, unappliedAfter } = this.#parts;
+    // No snapshot can replace the entries that this node has not applied.
+    return Math.min(storage.recentBase, unappliedAfter(), cursor?.base ?? Number.POSITIVE_INFINITY);
   }
 
   termAt(index: LogIndex): Term | null {

@@ -4,7 +4,7 @@
  * cluster and grant the same locks. This situation arises if the nodes were first started without
  * their cluster flags, or were restored individually.
  */
-import { type Configuration, decodeConfiguration, ENTRY_KIND } from "../raft/message/index.js";
+import { type Configuration, decodeConfiguration } from "../raft/message/index.js";
 import type { Recovered } from "../storage/contract.js";
 import { LOG_FAILURE } from "./failure.js";
 import type { EmbeddedLogOptions } from "./options.js";
@@ -21,14 +21,13 @@ const hadOthers = ({ members, removed }: Configuration): boolean =>
  */
 export function contradictedAlone(
   { directory, name, initialCluster, initialState, forceNewCluster }: EmbeddedLogOptions,
-  { snapshot, entries }: Recovered,
+  { snapshot, configurations }: Recovered,
 ): LogFailure | null {
   const others = initialCluster.filter(member => member.name !== name);
   const isMeant = initialState === "existing" || (forceNewCluster ?? null) !== null;
   if (others.length === 0 || isMeant) return null;
   if (snapshot !== null && hadOthers(snapshot.configuration)) return null;
-  const changes = entries.filter(({ kind }) => kind === ENTRY_KIND.configuration);
-  if (changes.some(({ payload }) => hadOthers(decodeConfiguration(payload)))) return null;
+  if (configurations.some(({ payload }) => hadOthers(decodeConfiguration(payload)))) return null;
   const names = others.map(member => member.name).join(", ");
   const message =
     `${directory} contains a cluster whose only member is ${name}, but --initial-cluster names ${names} ` +

@@ -276,6 +276,7 @@ export class Loop {
   #carryOut(): void {
     const { raft, reads, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
+    this.#unload();
     reads.request(raft, this.leadership().serving);
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
@@ -334,6 +335,17 @@ export class Loop {
     if (applyQueue.restoring || applyQueue.index === this.#reportedApplied) return;
     this.#reportedApplied = applyQueue.index;
     raft.applied(applyQueue.index);
+  }
+
+  /**
+   * Keeps a long backlog on disk instead of in memory. A leader needs no such step, because raft
+   * rejects its proposals once its backlog in memory is too large.
+   */
+  #unload(): void {
+    const { raft, applyQueue, storage, limits } = this.#parts;
+    if (raft.role === "leader") return;
+    const dropped = applyQueue.unload(limits.raft.laggingTailBytes, storage.committed);
+    if (dropped !== null) raft.unload(dropped);
   }
 
   #reportLeadership(): void {

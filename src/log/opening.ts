@@ -8,12 +8,7 @@ import type { NodeId } from "../base/ids.js";
 import type { Address } from "../base/network.js";
 import type { Random } from "../base/ports.js";
 import { addressOf, type Joined } from "../peer/index.js";
-import {
-  type Configuration,
-  DecodeError,
-  decodeConfiguration,
-  ENTRY_KIND,
-} from "../raft/message/index.js";
+import { type Configuration, DecodeError, decodeConfiguration } from "../raft/message/index.js";
 import type { Identity, Recovered, Storage, StorageFailure } from "../storage/contract.js";
 import { openStorage } from "../storage/open.js";
 import { deriveCluster, type InitialCluster, initialConfiguration } from "./cluster.js";
@@ -27,7 +22,7 @@ export interface OpenedLog {
   readonly storage: Storage;
   readonly recovered: Recovered;
   readonly identity: Identity;
-  /** The configuration before the first recovered entry. */
+  /** The configuration before the first entry that follows the snapshot. */
   readonly base: Configuration;
 }
 
@@ -61,6 +56,7 @@ export function openLog(
       checksum,
       random: random("storage"),
       limits: limits.storage,
+      tailBytes: limits.raft.tailBytes,
       hasLostPeers: (options.forceNewCluster ?? null) !== null,
       onFatal,
       onNote: message => options.note("warn", message, {}),
@@ -239,13 +235,13 @@ function misnamed(
 }
 
 /**
- * Returns the configuration that applied before the first recovered entry. Without a snapshot, that
+ * Returns the configuration that applied at the snapshot's index. Without a snapshot, that
  * configuration is the initial cluster, which is not stored. The first configuration in the log is
  * returned instead, because it has the same voters.
  */
-function recoveredConfiguration({ snapshot, entries }: Recovered): Configuration | null {
+function recoveredConfiguration({ snapshot, configurations }: Recovered): Configuration | null {
   if (snapshot !== null) return snapshot.configuration;
-  const entry = entries.find(({ kind }) => kind === ENTRY_KIND.configuration);
+  const [entry] = configurations;
   return entry === undefined ? null : decodeConfiguration(entry.payload);
 }
 

@@ -26,6 +26,8 @@ export interface LogLimits {
   readonly sliceBytes: number;
   /** `append` is rejected while more than this many bytes are waiting for this node's disk. */
   readonly maxPendingBytes: number;
+  /** A follower that is catching up pauses the leader while it has this much left to apply. */
+  readonly maxBacklogBytes: number;
   /**
    * A leader transfers leadership if its disk lags behind the majority by more than this many
    * bytes. The limit must be generous, because with large values even disks of equal speed can be
@@ -62,6 +64,7 @@ export const DEFAULT_LOG_LIMITS: LogLimits = {
   sliceEntries: 256,
   sliceBytes: 1024 * 1024,
   maxPendingBytes: 128 * 1024 * 1024,
+  maxBacklogBytes: 128 * 1024 * 1024,
   maxDiskLagBytes: 64 * 1024 * 1024,
   barrierMs: 1_000,
   snapshotPatienceTicks: 1_500,
@@ -98,6 +101,28 @@ export function withTiming(limits: LogLimits, timing: ElectionTiming): LogLimits
     },
     barrierMs: extended(limits.barrierMs),
     snapshotPatienceTicks: extendedTicks(limits.snapshotPatienceTicks, tickMs),
+  };
+}
+
+/**
+ * The shares of the memory for entries that wait for a lagging member, and for this node's disk.
+ */
+const [LAGGING_SHARE, PENDING_SHARE] = [1 / 16, 1 / 4];
+
+/**
+ * Adapts the log in memory to a process that has `memoryBytes` for buffers. The entries that do not
+ * fit are read from the disk. The limits on a slow disk are at most halved, because a burst of
+ * uncommitted entries must still fit.
+ */
+export function withMemory(limits: LogLimits, memoryBytes: number): LogLimits {
+  const { raft, maxPendingBytes, maxDiskLagBytes } = limits;
+  const lagging = Math.max(raft.tailBytes, Math.floor(LAGGING_SHARE * memoryBytes));
+  const scale = Math.min(1, Math.max(1 / 2, (PENDING_SHARE * memoryBytes) / maxPendingBytes));
+  return {
+    ...limits,
+    raft: { ...raft, laggingTailBytes: Math.min(raft.laggingTailBytes, lagging) },
+    maxPendingBytes: scale * maxPendingBytes,
+    maxDiskLagBytes: scale * maxDiskLagBytes,
   };
 }
 

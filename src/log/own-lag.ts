@@ -1,6 +1,5 @@
 /** A follower's view of its own lag behind the leader. */
-import type { LogIndex } from "../base/ids.js";
-import type { Raft, RaftOptions } from "../raft/index.js";
+import type { Raft } from "../raft/index.js";
 import type { Message } from "../raft/message/index.js";
 import type { ApplyQueue } from "./apply-queue.js";
 
@@ -11,16 +10,13 @@ export class OwnLag {
   snapshotsInRow = 0;
   readonly #raft: Raft;
   readonly #applyQueue: ApplyQueue;
-  readonly #options: RaftOptions;
-  /** The entries up to this index were in memory from the start, so they do not count. */
-  readonly #recovered: LogIndex;
+  readonly #maxBacklogBytes: number;
   #leaderCommit = 0;
 
-  constructor(raft: Raft, applyQueue: ApplyQueue, options: RaftOptions) {
+  constructor(raft: Raft, applyQueue: ApplyQueue, maxBacklogBytes: number) {
     this.#raft = raft;
     this.#applyQueue = applyQueue;
-    this.#options = options;
-    this.#recovered = raft.lastIndex;
+    this.#maxBacklogBytes = maxBacklogBytes;
   }
 
   /** Call this after raft has processed the message. */
@@ -37,15 +33,18 @@ export class OwnLag {
 
   /**
    * Returns true for an acknowledgement that must be dropped, so that the leader pauses. The leader
-   * can send its log faster than this node applies it, and unapplied entries stay in memory. The
+   * can send its log faster than this node applies it, and unapplied entries fill the disk. The
    * leader requests the acknowledgement again after each heartbeat.
    *
-   * An acknowledgement that could commit an entry is always sent. So are the acknowledgements of a
-   * node whose host declines entries, because the host may be waiting for a commit.
+   * An acknowledgement that could commit an entry is sent while a backlog is temporary, as during
+   * the loading of a snapshot. A host that pauses may never catch up, however, so its backlog may
+   * not grow further. The majority is then as slow as this node. A node whose host declines entries
+   * always acknowledges, because the host may be waiting for a commit.
    */
   withholds(message: Message): boolean {
     if (message.type !== "append-reply" || message.rejected) return false;
-    if (message.index >= this.#leaderCommit || this.#applyQueue.isHeld) return false;
-    return this.#raft.backlogAfter(this.#recovered) > this.#options.laggingTailBytes;
+    const { backlogBytes, backlogAtPause, isHeld } = this.#applyQueue;
+    if (isHeld || backlogBytes <= this.#maxBacklogBytes) return false;
+    return message.index < this.#leaderCommit || backlogBytes > (backlogAtPause ?? backlogBytes);
   }
 }

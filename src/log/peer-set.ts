@@ -42,8 +42,7 @@ export interface PeerSetParts {
 export function formerMembers({ identity, recovered, base }: OpenedLog): readonly NodeId[] {
   const newest = newestConfiguration({ recovered, base });
   if (newest.members.every(({ id }) => id === identity.nodeId)) return newest.removed;
-  const entries = recovered.entries.filter(({ index }) => index <= recovered.committed);
-  return newestConfiguration({ recovered: { ...recovered, entries }, base }).removed;
+  return newestConfiguration({ recovered, base }, recovered.committed).removed;
 }
 
 export class PeerSet {

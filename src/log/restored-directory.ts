@@ -65,7 +65,7 @@ export function restoreDirectory(
     failed = failure;
   };
   const ports = { disk, clock, bytes, checksum, random };
-  openStorage({ ...ports, directory, limits, onFatal }, opened => {
+  openStorage({ ...ports, directory, limits, tailBytes: 0, onFatal }, opened => {
     if (!opened.ok) return done(fromStorage(opened.failure));
     const { storage, recovered } = opened;
     const end = (failure: StorageFailure | null): void =>
@@ -74,7 +74,7 @@ export function restoreDirectory(
         done(first === null ? { clusterId: cluster.clusterId } : fromStorage(first));
       });
     if (recovered.identity !== null) {
-      const isBegun = recovered.snapshot === null && recovered.entries.length === 0;
+      const isBegun = recovered.snapshot === null && storage.lastIndex === 0;
       const why = isBegun
         ? "contains the remains of an interrupted restore; delete the directory first"
         : "already contains a node's data; choose an empty directory";

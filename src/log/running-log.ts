@@ -12,6 +12,7 @@ import { ClusterNotes } from "./cluster-notes.js";
 import { DiskLag } from "./disk-lag.js";
 import { Failovers } from "./failovers.js";
 import { fromStorage, logConflict, memberReplaced } from "./failure.js";
+import { newestConfiguration } from "./force-new-cluster.js";
 import { HeldLeader } from "./held-leader.js";
 import { LaggingFollowers } from "./lagging-followers.js";
 import { LeadershipTransfer } from "./leadership-transfer.js";
@@ -39,6 +40,7 @@ import type {
 import { Reads } from "./reads.js";
 import { readSnapshot } from "./snapshot-reading.js";
 import { LogSnapshots } from "./snapshots.js";
+import { StoredEntries } from "./stored-entries.js";
 import { Ticker } from "./ticker.js";
 
 export class RunningLog {
@@ -85,14 +87,14 @@ export class RunningLog {
     this.#links = links;
     this.#host = host;
     this.#failed = failed;
-    const { identity, recovered, storage, base } = opened;
+    const { identity, recovered } = opened;
     const { clock, endOfTurn, limits, random } = options;
     this.#lagging = this.#makeLagging();
     this.#raft = new Raft({
       id: identity.nodeId,
       hardState: recovered.hardState,
-      configuration: base,
-      snapshot: recovered.snapshot ?? { index: 0 as LogIndex, term: 0 as Term },
+      configuration: newestConfiguration(opened, recovered.stored.index),
+      snapshot: recovered.stored,
       entries: recovered.entries,
       committed: recovered.committed,
       stored: this.#lagging,
@@ -111,16 +113,8 @@ export class RunningLog {
     const { electionTicksMin } = limits.raft;
     this.#transfer = new LeadershipTransfer(this.#raft, identity.nodeId, electionTicksMin, later);
     this.#diskLag = this.#makeDiskLag();
-    this.#applyQueue = new ApplyQueue(host, base, {
-      applied: index => {
-        this.#reads.applied(index);
-        if (this.#onCaughtUp !== null && index >= this.#opened.recovered.committed)
-          this.#caughtUp();
-      },
-      openSnapshot: (_, opened) => readSnapshot(storage, this.#storageFailed, opened),
-      resumed: () => this.#resumed(),
-    });
-    this.#ownLag = new OwnLag(this.#raft, this.#applyQueue, limits.raft);
+    this.#applyQueue = this.#makeApplyQueue();
+    this.#ownLag = new OwnLag(this.#raft, this.#applyQueue, limits.maxBacklogBytes);
     this.#heldLeader = this.#makeHeldLeader();
     this.#peerSet = this.#makePeerSet(formerMembers(opened));
     this.#notes = new ClusterNotes(identity.nodeId, this.#raft, links, options);
@@ -136,10 +130,28 @@ export class RunningLog {
     this.#snapshots = this.#makeSnapshots();
   }
 
+  #makeApplyQueue(): ApplyQueue {
+    const { storage, recovered, base: configuration } = this.#opened;
+    const { sliceBytes } = this.#options.limits;
+    const wake = (): void => this.#loop.wake();
+    const stored = new StoredEntries({ storage, sliceBytes, wake, failed: this.#failed });
+    const start = { configuration, stored, storedUntil: recovered.stored.index };
+    return new ApplyQueue(this.#host, start, {
+      applied: index => {
+        this.#reads.applied(index);
+        if (this.#onCaughtUp !== null && index >= recovered.committed) this.#caughtUp();
+      },
+      openSnapshot: (_, opened) =>
+        readSnapshot(storage, this.#storageFailed, source => opened(source.forHost())),
+      resumed: () => this.#resumed(),
+    });
+  }
+
   #makeLagging(): LaggingFollowers {
     return new LaggingFollowers({
       raft: () => this.#raft,
       storage: this.#opened.storage,
+      unappliedAfter: () => this.#applyQueue.storedAfter,
       note: this.#options.note,
       patienceTicks: this.#options.limits.snapshotKeptTicks,
       nameOf: node => nameOf(this.#peerSet.peers, node),
@@ -263,7 +275,7 @@ export class RunningLog {
     this.#onReady = ready;
     const { snapshot } = this.#opened.recovered;
     if (snapshot === null) this.#go(ready);
-    else this.#applyQueue.restore(snapshot);
+    else this.#applyQueue.load(snapshot);
   }
 
   #resumed(): void {
@@ -394,6 +406,8 @@ export class RunningLog {
       lastIndex,
       lastTerm: storage.lastTerm,
       bytesSinceSnapshot: this.#snapshots.bytesSince,
+      backlogAtSnapshot: this.#snapshots.backlogAtSnapshot,
+      storedBytes: storage.endOffset,
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
       installedSnapshots: this.#ownLag.snapshots,
       snapshotsInRow: this.#ownLag.snapshotsInRow,
@@ -435,6 +449,7 @@ export class RunningLog {
     this.#loopback.close();
     this.#snapshots.halt();
     this.#lagging.close();
+    this.#applyQueue.close();
   }
 
   /** Closes the log's files. Call this after the connections are closed. */

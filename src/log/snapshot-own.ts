@@ -50,14 +50,15 @@ class OwnSnapshot implements SnapshotSink {
     this.#ended = ended;
   }
 
-  write(slice: Uint8Array, next: (goesOn: boolean) => void): void {
+  write(slice: Uint8Array, next: (goesOn: boolean) => void, isUrgent = false): void {
     assert(slice.length > 0, "a slice of a snapshot is not empty");
     if (this.#over) return;
-    this.#sink.write(slice, failure => {
+    const written = (failure: StorageFailure | null): void => {
       if (this.#over) return;
       if (failure !== null) this.#end(failure);
       next(failure === null);
-    });
+    };
+    this.#sink.write(slice, written, isUrgent);
   }
 
   finish(done: (durable: boolean) => void): void {

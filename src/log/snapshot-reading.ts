@@ -10,6 +10,9 @@ import type {
 } from "../storage/contract.js";
 import type { SnapshotSource } from "./port/index.js";
 
+/** The host loads a slice of this size within a few milliseconds. */
+const HOST_SLICE_BYTES = 256 * 1024;
+
 /** A failed read is reported only through `failed`. The read's own callback is not called. */
 export function readSnapshot(
   storage: Storage,
@@ -52,6 +55,15 @@ export class FileSource implements SnapshotSource {
 
   get term(): Term {
     return this.metadata.term;
+  }
+
+  /**
+   * Prepares the source for the host, which has finished with a slice when it asks for the next.
+   */
+  forHost(): this {
+    this.sliceBytes = HOST_SLICE_BYTES;
+    this.#reader.reusesMemory = true;
+    return this;
   }
 
   /** Sets the offset of the next read, from 0 to the size. A read in progress is dropped. */

@@ -61,6 +61,9 @@ export class LogSnapshots {
    */
   #writtenAtSnapshot = 0;
   #writtenAtBegin = 0;
+  /** The log that was written but not applied when those two snapshots began. */
+  backlogAtSnapshot = 0;
+  #backlogAtBegin = 0;
   #ticksToServe = 0;
   /** How much longer the last lack of space is reported. */
   #failingMs = 0;
@@ -118,7 +121,7 @@ export class LogSnapshots {
       freeze: drained => loop.freeze(drained),
       thaw: installed => {
         if (installed !== null && installed.metadata.index === storage.snapshot?.index) {
-          this.#countFrom(storage.writtenBytes);
+          this.#countFrom(storage.writtenBytes, 0);
           ownLag.installed();
           const details = { index: installed.metadata.index, inRow: ownLag.snapshotsInRow };
           note("info", `installed a snapshot from ${nameOf(installed.from)}`, details);
@@ -149,7 +152,9 @@ export class LogSnapshots {
     if (index <= (opened.storage.snapshot?.index ?? 0) && !opened.storage.isSnapshotDamaged)
       return null;
     const sink = this.#own.begin(applyQueue.metadata);
-    if (sink !== null) this.#writtenAtBegin = opened.storage.writtenBytes;
+    if (sink === null) return null;
+    this.#writtenAtBegin = opened.storage.writtenBytes;
+    this.#backlogAtBegin = applyQueue.backlogBytes;
     return sink;
   }
 
@@ -200,7 +205,10 @@ export class LogSnapshots {
     const { role, committed } = raft.status();
     if (this.#halted || !mayVote() || role === "leader") return "unwanted";
     if (snapshot.to !== opened.identity.nodeId || applyQueue.restoring) return "unwanted";
-    return snapshot.metadata.index > committed ? "wanted" : "held";
+    // Raft would continue with its own log if that log contains the snapshot's last entry. Storing
+    // the snapshot could then remove entries from the disk before they are applied.
+    const { index, term } = snapshot.metadata;
+    return index <= committed || raft.termAt(index) === term ? "held" : "wanted";
   }
 
   #ownEnded(outcome: OwnSnapshotOutcome): void {
@@ -213,11 +221,12 @@ export class LogSnapshots {
       this.#failingMs = FAILURE_REPORTED_MS;
       return;
     }
-    this.#countFrom(this.#writtenAtBegin);
+    this.#countFrom(this.#writtenAtBegin, this.#backlogAtBegin);
     if (this.#outgoing.isWaiting) this.#outgoing.serve();
   }
 
-  #countFrom(written: number): void {
+  #countFrom(written: number, backlog: number): void {
+    this.backlogAtSnapshot = backlog;
     this.#failingMs = 0;
     this.#recoveredBytes = 0;
     this.#writtenAtSnapshot = written;

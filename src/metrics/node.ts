@@ -36,6 +36,7 @@ const HELP: Readonly<Record<string, string>> = {
   lease_expiries_proposed_total: "Lease expiries that this node proposed as the leader.",
   lease_timers: "Lease timers that this node is running as the leader.",
   leases_attached: "Leases whose clients are connected to this node.",
+  log_bytes_since_snapshot: "The size of the log after this node's newest snapshot.",
   log_format: "The log format that the cluster uses, as far as this node has applied the log.",
   losses_pushed_total: "Lost grants that this node reported to its clients.",
   passwords_right_total: "Logins with a correct password.",

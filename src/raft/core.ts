@@ -36,7 +36,10 @@ export interface RaftStart {
   readonly hardState: HardState;
   /** The configuration at `snapshot.index`. */
   readonly configuration: Configuration;
-  /** The index and term of the entry before `entries`. Both are 0 if the log is complete. */
+  /**
+   * The index and term of the entry before `entries`, which must be committed. Both are 0 if the
+   * log is complete. The caller applies the log up to this entry from its snapshot and its disk.
+   */
   readonly snapshot: { readonly index: LogIndex; readonly term: Term };
   /** The log entries, contiguous from `snapshot.index` + 1. The last entries may be uncommitted. */
   readonly entries: readonly Entry[];

@@ -39,9 +39,7 @@ export interface RaftOptions {
   readonly laggingTailBytes: number;
   /**
    * How long the leader keeps entries for an unresponsive follower, in case the follower is
-   * restarting. Without those entries the follower might need a snapshot. While it loads a
-   * snapshot, the follower holds both the old and the new state. If its heap is too small for both,
-   * it has to restart again.
+   * restarting. Without those entries the follower might need a snapshot.
    */
   readonly awayTicks: number;
   /**

@@ -406,6 +406,14 @@ export class Raft {
     this.core.log.dropTo(index);
   }
 
+  /**
+   * Drops the entries up to `index`, although they are not applied yet. They must be durable and
+   * have been returned as committed. The `StoredLog` must offer them until they are applied.
+   */
+  unload(index: LogIndex): void {
+    this.core.log.unloadTo(index);
+  }
+
   /** The current configuration, which is the newest in the log, whether or not it is committed. */
   get configuration(): Configuration {
     return this.core.membership.current;
@@ -456,13 +464,6 @@ export class Raft {
   get uncommittedBytes(): number {
     const { log } = this.core;
     return log.bytesBetween(log.committed, log.lastIndex);
-  }
-
-  /** Returns the size in bytes of the entries after `index` that are committed but not applied. */
-  backlogAfter(index: LogIndex): number {
-    const { log } = this.core;
-    const after = index > log.applied ? index : log.applied;
-    return after < log.committed ? log.bytesBetween(after, log.committed) : 0;
   }
 
   get role(): Role {

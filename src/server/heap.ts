@@ -1,10 +1,18 @@
 /** Measures this process's heap, and determines how much cluster state fits in it. */
 
+import { totalmem } from "node:os";
 import { constants, type PerformanceEntry, PerformanceObserver } from "node:perf_hooks";
-import { getHeapSpaceStatistics, getHeapStatistics, type HeapSpaceInfo } from "node:v8";
+import {
+  getHeapSpaceStatistics,
+  getHeapStatistics,
+  type HeapSpaceInfo,
+  setFlagsFromString,
+} from "node:v8";
+import { runInNewContext } from "node:vm";
 import { HEAP_FOR_ALL_BYTES, type LiveHeap, stateWithin } from "../replica/index.js";
 import { STATE_LIMITS } from "../state/index.js";
 import { CONNECTION_BYTES } from "../transport/memory/budget.js";
+import { PageUse } from "./page-use.js";
 
 const MIB = 1024 * 1024;
 
@@ -89,6 +97,17 @@ export function connectionAdvice(heap: number, connections: number): string | nu
   );
 }
 
+/**
+ * Returns the memory that buffers may use: what the container or the machine leaves beside the
+ * heap. A small heap suggests a limit that the process cannot see, so the heap's size bounds it
+ * too.
+ */
+export function memoryBesideHeap(): number {
+  const memoryBytes = Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem());
+  const heap = heapBytes();
+  return Math.min(memoryBytes - heap, heap);
+}
+
 /** Memory outside the heap, for buffers, sockets, code and the tail of the log. */
 const BESIDE_HEAP_BYTES = 200 * MIB;
 
@@ -130,6 +149,21 @@ export function fullHeapWarning(heap: number, liveBytes: number): string | null 
 const isFullCollection = ({ detail }: PerformanceEntry & { readonly detail?: unknown }): boolean =>
   (detail as { readonly kind?: number }).kind === constants.NODE_PERFORMANCE_GC_MAJOR;
 
+function oldSpace(): { usedBytes: number; pageBytes: number } {
+  const spaces = getHeapSpaceStatistics().filter(space => !space.space_name.startsWith("new_"));
+  const pageBytes = spaces.reduce((bytes, space) => bytes + space.space_size, 0);
+  return { usedBytes: oldGenerationBytes(spaces), pageBytes };
+}
+
+/** V8 gives `gc` only to the contexts that are created while the flag is set. */
+function exposedCollector(): () => void {
+  if (globalThis.gc !== undefined) return globalThis.gc;
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc") as () => void;
+  setFlagsFromString("--no-expose-gc");
+  return collect;
+}
+
 /** Measures the heap after each full garbage collection, until `stop` is called. */
 export class HeapMeter {
   readonly heapBytes: number;
@@ -138,12 +172,15 @@ export class HeapMeter {
   /** Called after each measurement. */
   onMeasured: (liveBytes: number) => void = () => {};
   #live: LiveHeap = { bytes: 0, collections: 0 };
+  readonly #pages = new PageUse();
+  #collect: (() => void) | null = null;
   readonly #observer = new PerformanceObserver(list => {
-    if (!list.getEntries().some(isFullCollection)) return;
-    const { used_heap_size: bytes } = getHeapStatistics();
-    this.#live = { bytes, collections: this.#live.collections + 1 };
-    this.#warnOnce(bytes);
-    this.onMeasured(bytes);
+    if (list.getEntries().some(isFullCollection)) {
+      this.#measure();
+      return;
+    }
+    const pageUse = this.#pages.sample(oldSpace());
+    if (pageUse !== this.#live.pageUse) this.#live = { ...this.#live, pageUse };
   });
 
   constructor(heap: number, warn: (message: string) => void) {
@@ -153,6 +190,21 @@ export class HeapMeter {
   }
 
   readonly live = (): LiveHeap => this.#live;
+
+  /** Runs a full collection, and measures the heap. */
+  readonly collect = (): void => {
+    this.#collect ??= exposedCollector();
+    this.#collect();
+    this.#measure();
+  };
+
+  #measure(): void {
+    const { used_heap_size: bytes } = getHeapStatistics();
+    const pageUse = this.#pages.collected(oldSpace());
+    this.#live = { bytes, collections: this.#live.collections + 1, pageUse };
+    this.#warnOnce(bytes);
+    this.onMeasured(bytes);
+  }
 
   stop(): void {
     this.#observer.disconnect();

@@ -12,7 +12,7 @@ import type { DiskError } from "../base/disk.js";
 import { DEFAULT_ELECTION_TIMING } from "../base/election-timing.js";
 import type { Network } from "../base/network.js";
 import type { Random } from "../base/ports.js";
-import { createEmbeddedLog, DEFAULT_LOG_LIMITS, withTiming } from "../log/index.js";
+import { createEmbeddedLog, DEFAULT_LOG_LIMITS, withMemory, withTiming } from "../log/index.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import {
   createReplica,
@@ -44,7 +44,14 @@ import { rejectEtcdData } from "./etcd-data.js";
 import { refuseIfExpected } from "./expected-member.js";
 import { isForcedNow, wasForced } from "./forced-once.js";
 import { healthOf, MemoryShortage } from "./health.js";
-import { containerAdvice, HeapMeter, heapAdvice, heapBytes, oldGeneration } from "./heap.js";
+import {
+  containerAdvice,
+  HeapMeter,
+  heapAdvice,
+  heapBytes,
+  memoryBesideHeap,
+  oldGeneration,
+} from "./heap.js";
 import { type Api, type ApiTls, Durations, startApi } from "./listeners/index.js";
 import { drawLocalAdminToken } from "./local-admin.js";
 import type { NodeLogger } from "./logger.js";
@@ -153,7 +160,8 @@ function makeLog(
       "--hold-sequences is ignored, because this start forces no new cluster; in the quiet time " +
         "after a restore, run holdfast recovery hold-sequences instead",
     );
-  const limits = withTiming(DEFAULT_LOG_LIMITS, configuration.timing ?? DEFAULT_ELECTION_TIMING);
+  const sized = withMemory(DEFAULT_LOG_LIMITS, memoryBesideHeap());
+  const limits = withTiming(sized, configuration.timing ?? DEFAULT_ELECTION_TIMING);
   return createEmbeddedLog({
     disk: timedDisk(nodeDisk, nodeClock, observeSync),
     directory: dataDirectory,
@@ -300,10 +308,9 @@ export async function startNode(
     onAudit: event => audit.write(event),
     version: VERSION,
     ...stores,
-    ...replicaSettings(configuration, heap, certificates !== null, logger),
+    ...replicaSettings(configuration, heapMeter, certificates !== null, logger),
     health: healthOf(() => space.last(), expiries.health, describeZones, shortage, data),
     measureDisk: space.measure,
-    liveHeap: heapMeter.live,
     onFatal: fail,
   });
   const listen = await listenersOf(bound);
@@ -354,7 +361,7 @@ export async function startNode(
 
 function replicaSettings(
   configuration: Configuration,
-  heapBytes: number,
+  { heapBytes, live, collect }: HeapMeter,
   usesTls: boolean,
   logger: NodeLogger,
 ): Partial<ReplicaOptions> {
@@ -367,6 +374,8 @@ function replicaSettings(
     ignoredForce: configuration.forceNewCluster && wasForced(configuration.dataDirectory),
     isPreferredLeader: configuration.preferredLeader === true,
     giveWayNeedsEvidence: configuration.giveWayNeedsEvidence === true,
+    liveHeap: live,
+    collectGarbage: collect,
     usedHeapBytes: () => oldGeneration().usedBytes,
     limits: { snapshotAfterBytes, historyBytes, historyRevisions, heapBytes, reconnectMs },
   };

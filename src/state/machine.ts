@@ -117,6 +117,22 @@ export class StateMachine {
     return this.#isHalfApplied && this.#state.applying.endingLeases.has(lease);
   }
 
+  /**
+   * Frees the state, to make room for a snapshot's state. From then on, the machine looks as if an
+   * entry had deleted everything except the leases and the permissions, and were half applied
+   * forever. The tables are replaced in place, because many objects refer to the machine.
+   */
+  discard(): void {
+    const state = this.#whole();
+    this.#indexBefore = state.appliedIndex;
+    this.#revisionBefore = state.revision;
+    this.#isHalfApplied = true;
+    const { leases, access, restore, skipped } = state;
+    const empty = Object.entries(new MachineState(this.#bytes, state.limits));
+    const tables = Object.fromEntries(empty.filter(([, value]) => typeof value === "object"));
+    Object.assign(state, tables, { leases, access, restore, skipped });
+  }
+
   #whole(): MachineState {
     assert(!this.#isHalfApplied, "a half-applied state is not read");
     return this.#state;

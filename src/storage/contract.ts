@@ -4,6 +4,7 @@
  */
 import type { Disk, DiskErrorCode } from "../base/disk.js";
 import type { LogIndex, NodeId, Term } from "../base/ids.js";
+import { SHARED_LIMITS } from "../base/limits.js";
 import type { Bytes, Checksum, Clock, Random } from "../base/ports.js";
 import type { Entry, HardState, SnapshotMetadata } from "../raft/message/entry.js";
 
@@ -84,8 +85,8 @@ export interface StorageLimits {
    */
   readonly installPieceBytes: number;
   /**
-   * While this node writes its own snapshot, the log may grow by up to this many bytes more than
-   * the snapshot. Beyond that, the snapshot is written in large writes without gaps.
+   * How much more than the snapshot the caller lets the log grow while it writes a snapshot. The
+   * log that is held for lagging members must be allowed to be longer than that.
    */
   readonly maxLeadBytes: number;
   /**
@@ -104,7 +105,7 @@ export const DEFAULT_STORAGE_LIMITS: StorageLimits = {
   pieceBytes: 64 * 1024,
   gapMs: 2,
   installPieceBytes: 256 * 1024,
-  maxLeadBytes: 128 * 1024 * 1024,
+  maxLeadBytes: SHARED_LIMITS.snapshotLeadBytes,
   logPerSnapshot: 2,
 };
 
@@ -132,6 +133,11 @@ export interface StorageOptions {
    * later calls then fail with the same reason. The node must stop.
    */
   readonly onFatal: (failure: StorageFailure) => void;
+  /**
+   * The size of the end of the log that recovery returns in memory, apart from uncommitted entries.
+   * By default, recovery returns the whole log after the snapshot.
+   */
+  readonly tailBytes?: number;
   /** True if the other members are lost, although the recovered configuration still lists them. */
   readonly hasLostPeers?: boolean;
   /** Receives warnings for the operator's log. */
@@ -149,19 +155,21 @@ export interface Recovered {
   /** The newest complete snapshot, or null. Read it with `openSnapshot`. */
   readonly snapshot: SnapshotMetadata | null;
   /**
-   * The entries, contiguous from `snapshot.index + 1`, or from 1 if there is no snapshot. Their
-   * payloads are copies.
+   * The entry before `entries`. The entries from the snapshot up to this entry are committed and
+   * verified, but are only on disk. Read them with `openCursor`.
    */
+  readonly stored: { readonly index: LogIndex; readonly term: Term };
+  /** The end of the log, contiguous from `stored.index + 1`. The payloads are copies. */
   readonly entries: readonly Entry[];
-  /**
-   * The size of `entries` on disk, including all other data that was written between the entries.
-   */
+  /** All configuration entries after the snapshot, whether or not they are in `entries`. */
+  readonly configurations: readonly Entry[];
+  /** The size on disk of the log after the snapshot. */
   readonly logBytes: number;
   /** The recorded incarnation of each peer, by node id. */
   readonly peers: ReadonlyMap<NodeId, string>;
   /**
    * The index of the last entry that was known to be committed when the log was last written. It is
-   * at least the snapshot's index.
+   * at least `stored.index`.
    */
   readonly committed: LogIndex;
   /**
@@ -204,8 +212,12 @@ export interface Storage {
    */
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
+  /** The commit index in the last durable batch. A cursor can read the entries up to it. */
+  readonly committed: number;
   /** Bytes of log written to disk since the directory was opened. */
   readonly writtenBytes: number;
+  /** Grows like `writtenBytes`, and also by the unused ends of the segments. */
+  readonly endOffset: number;
   /** The number of durable batches ever written to this directory's log. Never decreases. */
   readonly batches: number;
   /** Bytes of log that have been appended but are not durable yet. They are held in memory. */
@@ -229,8 +241,11 @@ export interface Storage {
   /** Returns null if the log does not contain the entry. */
   termAt(index: LogIndex): Term | null;
 
-  /** Opens a cursor, which keeps the entries after the index on disk. */
-  openCursor(after: LogIndex): LogCursor;
+  /**
+   * Opens a cursor, which keeps the entries after the index on disk. With `reusesMemory`, each read
+   * may overwrite the payloads that earlier reads have returned.
+   */
+  openCursor(after: LogIndex, reusesMemory?: boolean): LogCursor;
 
   /**
    * Initialises an empty directory with this identity, durably. After a crash before completion,
@@ -287,7 +302,7 @@ export interface Storage {
   close(done: () => void): void;
 }
 
-/** Reads the log for a lagging member. Do not use a cursor again after the log was truncated. */
+/** Reads entries that are no longer in memory. Their payloads keep their segment in memory. */
 export interface LogCursor {
   /**
    * The index after which the cursor can read. It becomes infinity if storage stops keeping the
@@ -325,8 +340,11 @@ export interface SnapshotSink {
    * however long the caller waits.
    */
   readonly taken: SnapshotContent;
-  /** Writes any number of bytes, at the disk's speed. The buffer may be reused after completion. */
-  write(bytes: Uint8Array, done: StorageDone): void;
+  /**
+   * Writes any number of bytes. The buffer may be reused after completion. Urgent bytes go to the
+   * disk in one write, instead of in pieces with gaps.
+   */
+  write(bytes: Uint8Array, done: StorageDone, isUrgent?: boolean): void;
   /** Completes when the snapshot is durable under its final name. */
   finish(done: StorageDone): void;
   /** Cancels the snapshot and removes its file. A write in progress then fails with CLOSED. */
@@ -337,6 +355,8 @@ export interface SnapshotReader {
   readonly metadata: SnapshotMetadata;
   /** The size and checksum of the content that was written to the sink. */
   readonly content: SnapshotContent;
+  /** If set, each read may overwrite the result of the previous read. */
+  reusesMemory?: boolean;
   /**
    * Returns a copy of the bytes from `offset` (0 to `sizeBytes`) to the end of the piece that
    * contains that offset, and as many further pieces as fit `maxBytes`. The result is empty at the

@@ -10,7 +10,6 @@ import type { Identity, StorageFailure, StorageLimits, StorageOptions } from "./
 import { type Coroutine, run, value } from "./coroutine.js";
 import { StorageError } from "./failure.js";
 import { OtherVoters } from "./other-voters.js";
-import { SnapshotLead } from "./snapshot-lead.js";
 import { SpaceNeed } from "./space-need.js";
 import { Throttle } from "./throttle.js";
 
@@ -24,7 +23,6 @@ export class DataDirectory {
   readonly limits: StorageLimits;
   readonly throttle: Throttle;
   readonly need: SpaceNeed;
-  readonly lead: SnapshotLead;
   readonly voters = new OtherVoters();
   /** The number of files removed so far. A write that lacked room is retried if it has changed. */
   removals = 0;
@@ -55,7 +53,6 @@ export class DataDirectory {
     this.random = options.random;
     this.limits = options.limits;
     this.throttle = new Throttle(options.clock, options.limits.gapMs);
-    this.lead = new SnapshotLead(options.limits);
     this.need = new SpaceNeed(options.limits.segmentBytes);
   }
 
@@ -126,17 +123,16 @@ export class DataDirectory {
   }
 
   /**
-   * Performs one background write when the throttle allows it. With `hurried`, no gap follows the
-   * write.
+   * Performs one background write when the throttle allows it. An `urgent` write waits for no gap.
    * @throws StorageError when the storage has stopped
    */
-  *inBackground<T>(urgent: boolean, write: Coroutine<T>, hurried = false): Coroutine<T> {
+  *inBackground<T>(urgent: boolean, write: Coroutine<T>): Coroutine<T> {
     yield* value<null>(begin => this.throttle.enter(() => begin(null, null), urgent));
     try {
       this.check();
       return yield* write;
     } finally {
-      this.throttle.end(hurried);
+      this.throttle.end();
     }
   }
 

@@ -64,8 +64,16 @@ export class DurableStorage implements Storage {
     return this.#wal?.runs.lastIndex ?? logIndex(0);
   }
 
+  get committed(): number {
+    return this.#wal?.durableCommitted ?? 0;
+  }
+
   get writtenBytes(): number {
     return this.#wal?.writtenBytes ?? 0;
+  }
+
+  get endOffset(): number {
+    return this.#wal?.endOffset ?? 0;
   }
 
   get batches(): number {
@@ -112,11 +120,11 @@ export class DurableStorage implements Storage {
     return index < runs.knownFrom ? null : runs.termAt(index);
   }
 
-  openCursor(after: LogIndex): LogCursor {
+  openCursor(after: LogIndex, reusesMemory = false): LogCursor {
     const selfRepair = this.#selfRepair;
     assert(selfRepair !== null, "an empty directory is initialised before it is read");
     const parts = { directory: this.#directory, wal: this.#log, retention: this.#files };
-    return new FileLogCursor({ ...parts, selfRepair }, after);
+    return new FileLogCursor({ ...parts, selfRepair }, after, reusesMemory);
   }
 
   /**
@@ -190,9 +198,7 @@ export class DurableStorage implements Storage {
     assert(metadata.index <= this.lastIndex, "a node's own snapshot ends within its log");
     const { pieceBytes } = this.#directory.limits;
     const writing = { pieceBytes, isHurried: false, isOptional: true };
-    const sink = this.#sink(metadata, writing, function* () {});
-    this.#directory.lead.begun(sink, this.#directory.need.snapshotBytes);
-    return sink;
+    return this.#sink(metadata, writing, function* () {});
   }
 
   installSnapshot(metadata: SnapshotMetadata, sizeBytes = 0): SnapshotSink {
@@ -324,10 +330,7 @@ export class DurableStorage implements Storage {
           settle();
         },
         removeDamaged: () => this.#directory.inBackground(false, this.#removeDamaged()),
-        ended: over => {
-          this.#sinks.delete(over);
-          this.#directory.lead.ended(over);
-        },
+        ended: over => this.#sinks.delete(over),
       },
     );
     this.#sinks.add(sink);

@@ -1,7 +1,7 @@
 /**
- * Reads durable entries back from the segments, for a member that is catching up. A segment is read
- * whole, because a busy node completes only one read per event-loop iteration. Its batches are
- * checked and decoded one at a time, as they are needed.
+ * Reads durable entries back from the segments, to apply them or to send them to a lagging member.
+ * A segment is read whole, because a busy node completes only one read per event-loop iteration.
+ * Its batches are checked and decoded one at a time, as they are needed.
  *
  * Segments also contain entries that were overwritten later. The cursor need not replay the
  * truncations, because an index and a term identify an entry, and the running log knows the terms.
@@ -44,8 +44,11 @@ export class FileLogCursor implements LogCursor {
   /** The index that follows `#decoded`. */
   #wanted = 0;
   #isReading = false;
+  readonly #reusesMemory: boolean;
+  #spare: Uint8Array | undefined;
 
-  constructor(parts: CursorParts, after: LogIndex) {
+  constructor(parts: CursorParts, after: LogIndex, reusesMemory: boolean) {
+    this.#reusesMemory = reusesMemory;
     this.#parts = parts;
     // A hold must not delay the removal of a damaged segment.
     this.after = Math.max(after, parts.retention.readableBase) as LogIndex;
@@ -64,7 +67,10 @@ export class FileLogCursor implements LogCursor {
     done: (failure: StorageFailure | null, entries: readonly Entry[]) => void,
   ): void {
     assert(!this.#isReading, "a cursor has one read at a time");
-    if (from !== this.#wanted - this.#decoded.length) {
+    // The entries that were decoded ahead may have been overwritten since the last read.
+    const ahead = this.#decoded.at(-1);
+    const isStale = ahead !== undefined && ahead.term !== this.#parts.wal.runs.termAt(ahead.index);
+    if (isStale || from !== this.#wanted - this.#decoded.length) {
       this.#segment = null;
       this.#decoded = [];
       this.#wanted = from;
@@ -108,7 +114,8 @@ export class FileLogCursor implements LogCursor {
         // A later segment cannot contain the entry if it begins after the entry's final version.
         if (place !== first && wal.runs.termAt(place.startIndex) === place.startTerm) break;
         suspect = place;
-        const bytes = yield* readFile(directory, place.path);
+        const bytes = yield* readFile(directory, place.path, this.#spare);
+        if (this.#reusesMemory) this.#spare = bytes;
         const { salt } = readSegmentHead(directory, place.sequence, bytes);
         this.#segment = { bytes, salt, at: HEAD_BYTES };
         if (this.#decode(maxBytes)) return;

@@ -69,7 +69,7 @@ export function* readLog(
     if (sequence !== expected) throw missing(directory, expected);
     expected += 1;
     const path = directory.file(segmentName(sequence));
-    const bytes = yield* readFile(directory, path);
+    const bytes = yield* readFile(directory, path, reader.takeSpare());
     reader.take({ sequence, path, bytes, ...readSegmentHead(directory, sequence, bytes) });
   }
   return reader.result();
@@ -96,6 +96,8 @@ class LogReader {
   readonly #directory: DataDirectory;
   readonly #replay: Replay;
   readonly #places: SegmentPlace[] = [];
+  /** The segments in memory, oldest first, each with the highest index that it contains. */
+  readonly #loaded: { readonly bytes: Uint8Array; highest: number }[] = [];
   #chain: Chain | null = null;
   #keptBytes = 0;
   #offset = 0;
@@ -110,6 +112,14 @@ class LogReader {
     this.#replay = new Replay(keepAfter);
   }
 
+  /** Returns the memory of a segment to which neither the last segment nor a kept entry refers. */
+  takeSpare(): Uint8Array | undefined {
+    const [oldest] = this.#loaded;
+    if (oldest === undefined || oldest.bytes === this.#last?.bytes) return undefined;
+    const firstKept = this.#replay.entries[0]?.index ?? Number.POSITIVE_INFINITY;
+    return oldest.highest < firstKept ? this.#loaded.shift()?.bytes : undefined;
+  }
+
   take(segment: LoadedSegment): void {
     // After a rollback, an earlier release shrinks the last segment without changing its header,
     // and may then fill it completely. The next segment that it creates has no recorded size.
@@ -121,11 +131,15 @@ class LogReader {
     const { path, sequence, bytes, salt } = segment;
     const { checksum } = this.#directory;
     this.#replay.startSegment();
+    const loaded = { bytes, highest: 0 };
+    this.#loaded.push(loaded);
     const takeBatch = (at: number, header: BatchHeader): void => {
       this.#takeBatch(segment, at, header);
+      loaded.highest = Math.max(loaded.highest, this.#replay.runs.lastIndex);
     };
     const { chain, end, ending } = scanSegment(bytes, salt, this.#chain, checksum, takeBatch);
     this.#chain = chain;
+    this.#replay.trim(this.#directory.options.tailBytes ?? Number.POSITIVE_INFINITY);
     if (ending.kind === "gap") throw this.#gap(path, ending.at, ending.why);
     const hasBatch = end > HEAD_BYTES;
     const { segmentStart: startIndex, segmentStartTerm: startTerm } = this.#replay;
@@ -199,8 +213,8 @@ class LogReader {
       records += 1;
       this.#replay.take(record);
     });
-    const { entries, flaw } = this.#replay;
-    if (entries.length > 0) this.#keptBytes += header.length;
+    const { isBeyondSnapshot, flaw } = this.#replay;
+    if (isBeyondSnapshot) this.#keptBytes += header.length;
     if (flaw !== null) throw new StorageError(damaged(segment.path, at, flaw));
     if (bad !== null) {
       const place = at + BATCH_HEADER_BYTES + bad;

@@ -4,7 +4,7 @@
 
 import { assert } from "../base/assert.js";
 import type { DirectoryLock } from "../base/disk.js";
-import { logIndex } from "../base/ids.js";
+import { logIndex, type Term, term } from "../base/ids.js";
 import type { OpenResult, Recovered, StorageFailure, StorageOptions } from "./contract.js";
 import { type Coroutine, done, run, value } from "./coroutine.js";
 import { DataDirectory } from "./data-directory.js";
@@ -54,14 +54,17 @@ function* open(directory: DataDirectory, storage: DurableStorage): Coroutine<Rec
 function recoveredFrom(state: RecoveredState | null): Recovered {
   if (state === null) {
     const { hardState, peers } = new Replay(logIndex(0));
-    const nothing = { identity: null, snapshot: null, entries: [], logBytes: 0, notes: [] };
-    return { ...nothing, hardState, peers, committed: logIndex(0) };
+    const nothing = { identity: null, snapshot: null, entries: [], configurations: [], notes: [] };
+    const stored = { index: logIndex(0), term: term(0) };
+    return { ...nothing, hardState, peers, stored, logBytes: 0, committed: logIndex(0) };
   }
-  const { entries, identity, logBytes, notes, snapshot, start } = state;
-  const { hardState, peers } = start;
+  const { entries, configurations, identity, logBytes, notes, snapshot, start } = state;
+  const { hardState, peers, runs } = start;
+  const index = logIndex(runs.lastIndex - entries.length);
+  const stored = { index, term: runs.termAt(index) as Term };
   // Clamp the recorded commit index to the recovered log. The log may end before that index if the
   // log was damaged or replaced by a snapshot.
-  const from = snapshot?.index ?? 0;
-  const committed = logIndex(Math.max(from, Math.min(start.committed, from + entries.length)));
-  return { identity, hardState, snapshot, entries, logBytes, peers, committed, notes };
+  const committed = logIndex(Math.max(index, Math.min(start.committed, runs.lastIndex)));
+  const log = { stored, entries, configurations, logBytes, committed };
+  return { ...log, identity, hardState, snapshot, peers, notes };
 }

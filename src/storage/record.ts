@@ -102,7 +102,7 @@ export type LogRecord =
 
 /**
  * Calls `take` for each record of a checked batch, in order. Returns null, or the offset of the
- * first invalid record.
+ * first invalid record. An entry's payload is a view into `bytes`.
  */
 export function readRecords(
   bytes: Uint8Array,
@@ -143,7 +143,7 @@ function readRecord(
   switch (type) {
     case RECORD_TYPE.entry: {
       if (detail !== ENTRY_KIND.normal && detail !== ENTRY_KIND.configuration) return null;
-      const payload = bytes.slice(at + RECORD_HEAD_BYTES, payloadEnd);
+      const payload = bytes.subarray(at + RECORD_HEAD_BYTES, payloadEnd);
       return {
         type: "entry",
         entry: { term: term(second), index: logIndex(first), kind: detail, payload },

@@ -19,6 +19,7 @@ import {
   sortNames,
 } from "./names.js";
 import { type NeededLog, readNeededLog } from "./needed-log.js";
+import { copyOf } from "./replay.js";
 import { removeFile } from "./room.js";
 import { copyLastSegment } from "./room-at-start.js";
 import { readFile, readSegmentHead } from "./segment-file.js";
@@ -31,6 +32,7 @@ export interface RecoveredState {
   /** The snapshots that are not known to be damaged, newest first. */
   readonly snapshots: readonly SnapshotName[];
   readonly entries: readonly Entry[];
+  readonly configurations: readonly Entry[];
   /** The size on disk of the log after the snapshot. */
   readonly logBytes: number;
   readonly start: WalStart;
@@ -62,15 +64,17 @@ export function* recover(directory: DataDirectory): Coroutine<RecoveredState | n
   const needsReset = reconcile(directory, log, choice);
   directory.need.logBytes = log.keptBytes;
   directory.need.isKnown = true;
-  const entries = needsReset ? [] : log.replay.entries;
+  const entries = needsReset ? [] : log.replay.entries.map(copyOf);
+  const configurations = needsReset ? [] : log.replay.configurations;
   if (choice.snapshot !== null) directory.voters.set(choice.snapshot.configuration);
-  directory.voters.follow(entries);
+  directory.voters.follow(configurations);
   const { start, snapshots } = yield* settle(directory, listing, log, choice);
   const notes = [...choice.notes, ...log.notes];
   const logBytes = needsReset ? 0 : log.keptBytes;
   const { snapshot } = choice;
   const { known: identity } = directory;
-  return { identity, snapshot, snapshots, entries, logBytes, start, needsReset, notes };
+  const content = { snapshot, snapshots, entries, configurations };
+  return { ...content, identity, logBytes, start, needsReset, notes };
 }
 
 /**

@@ -1,9 +1,10 @@
 /**
- * Rebuilds the hard state, the peers and the valid entries from the log's records. Contradictory
+ * Rebuilds the hard state, the peers and the end of the log from the log's records. Contradictory
  * records are reported and never repaired. Recovery calls this code, which has no side effects.
  */
 import { type LogIndex, logIndex, type NodeId, type Term, term } from "../base/ids.js";
-import type { Entry, HardState } from "../raft/message/entry.js";
+import { ENTRY_KIND, type Entry, type HardState } from "../raft/message/entry.js";
+import { SECTOR_BYTES } from "./layout.js";
 import type { LogRecord } from "./record.js";
 import { TermRuns } from "./term-runs.js";
 
@@ -13,8 +14,13 @@ export class Replay {
   committed: LogIndex = logIndex(0);
   readonly peers = new Map<NodeId, string>();
   readonly runs = new TermRuns();
-  /** The valid entries after `keepAfter`, contiguous up to the end of the log. */
+  /**
+   * The last valid entries after `keepAfter`, contiguous up to the end of the log. Their payloads
+   * are views, which keep their segments in memory.
+   */
   readonly entries: Entry[] = [];
+  /** All valid configuration entries after `keepAfter`. Their payloads are copies. */
+  configurations: Entry[] = [];
   /** A description of the first contradictory record, or null if there is none. */
   flaw: string | null = null;
   /** The last entry before the segment being read. */
@@ -38,6 +44,24 @@ export class Replay {
     this.#atSegmentStart = true;
   }
 
+  /** True if the log has an entry after `keepAfter`. */
+  get isBeyondSnapshot(): boolean {
+    return this.runs.lastIndex > this.#keepAfter;
+  }
+
+  /** Drops the committed entries that precede the last `tailBytes` of the log. */
+  trim(tailBytes: number): void {
+    const { entries } = this;
+    let first = entries.length;
+    for (let bytes = 0; first > 0; first -= 1) {
+      // A small entry may have a whole sector of its segment to itself.
+      bytes += (entries[first - 1] as Entry).payload.length + SECTOR_BYTES;
+      if (bytes > tailBytes) break;
+    }
+    const committed = this.committed - (entries[0]?.index ?? 0) + 1;
+    entries.splice(0, Math.min(first, committed));
+  }
+
   take(record: LogRecord): void {
     if (this.flaw !== null) return;
     if (this.#atSegmentStart && record.type !== "position") {
@@ -50,6 +74,7 @@ export class Replay {
         return;
       case "reset":
         this.entries.length = 0;
+        this.configurations = [];
         this.runs.reset(record.index, record.term);
         this.#knowsBaseTerm = true;
         return;
@@ -100,6 +125,7 @@ export class Replay {
     const dropped = this.runs.lastIndex - from + 1;
     if (dropped <= 0) return;
     this.entries.length = Math.max(0, this.entries.length - dropped);
+    this.configurations = this.configurations.filter(({ index }) => index < from);
     if (from > this.runs.baseIndex) this.runs.truncate(from);
     else this.#truncateBelowBase(from);
   }
@@ -131,6 +157,15 @@ export class Replay {
       return;
     }
     this.runs.push(logIndex(index), entry.term);
-    if (index > this.#keepAfter) this.entries.push(entry);
+    if (index <= this.#keepAfter) return;
+    this.entries.push(entry);
+    if (entry.kind === ENTRY_KIND.configuration) this.configurations.push(copyOf(entry));
   }
 }
+
+export const copyOf = ({ term, index, kind, payload }: Entry): Entry => ({
+  term,
+  index,
+  kind,
+  payload: payload.slice(),
+});

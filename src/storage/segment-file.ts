@@ -3,6 +3,7 @@
  * and is never reused. This file also copies the last segment during recovery.
  */
 import type { DiskFile } from "../base/disk.js";
+import type { Bytes } from "../base/ports.js";
 import { type Coroutine, done, value } from "./coroutine.js";
 import type { DataDirectory } from "./data-directory.js";
 import { damaged, StorageError } from "./failure.js";
@@ -78,6 +79,10 @@ const MIN_SHARE = 1 / 8;
  * slowest log. That node is the leader.
  */
 const ZEROS_PER_DEMAND = 4;
+/**
+ * The largest piece of zeros while the log can still write, in multiples of `installPieceBytes`.
+ */
+const MAX_PIECES = 8;
 
 /**
  * Creates the next segment. Returns null if the disk is full and the log does not need the segment
@@ -174,7 +179,8 @@ function* fill(
   to: number,
   haste: Haste,
 ): Coroutine<number> {
-  const { limits, lead } = directory;
+  const { limits } = directory;
+  const most = MAX_PIECES * limits.installPieceBytes;
   const least = Math.min(to, Math.max(from + limits.pieceBytes, roundUpToSector(to * MIN_SHARE)));
   const zeros = directory.bytes.allocate(limits.pieceBytes);
   let at = from;
@@ -185,19 +191,18 @@ function* fill(
     // the next.
     const usual = haste.isUrgent() ? limits.installPieceBytes : limits.pieceBytes;
     const wanted = roundUpToSector(ZEROS_PER_DEMAND * haste.demandBytes());
-    let end = Math.min(to, at + Math.max(usual, Math.min(wanted, lead.maxWriteBytes)));
+    let end = Math.min(to, at + Math.max(usual, Math.min(wanted, most)));
     if (haste.isAwaited()) {
       // A backlog would fill a short segment at once. Each segment costs several syncs regardless
       // of its size, so a log that was behind would get slower, and never recover.
       const enough = Math.min(to, Math.max(least, wanted));
       if (at >= enough) return at;
       // The log is waiting for this segment and cannot write, so a large piece delays no other
-      // write. A snapshot that is behind must still get half of the bytes.
-      end = Math.max(end, lead.isBehind ? least : enough);
+      // write, unless a snapshot needs its turns.
+      if (!directory.throttle.hasUrgent) end = Math.max(end, enough);
     }
-    // Without a gap, a snapshot that is behind starts before the next urgent piece can overtake it.
     const write = writePiece(file, repeated(zeros, end - at), at);
-    yield* directory.inBackground(haste.isUrgent(), write, lead.isBehind);
+    yield* directory.inBackground(haste.isUrgent(), write);
     at = end;
   }
   return at;
@@ -252,12 +257,32 @@ export function readSegmentHead(
   return { salt: view.getUint32(SALT_OFFSET, true), sizeBytes: readUint53(view, SIZE_OFFSET) };
 }
 
-/** Reads a whole file into memory. Use this only for files of bounded size. */
-export function* readFile(directory: DataDirectory, path: string): Coroutine<Uint8Array> {
+/**
+ * Returns `length` bytes with any content, in the memory of `spare` if they fit. V8 collects the
+ * whole heap after every 64 MiB of new buffers, which would dominate the time of a start.
+ */
+export const reusing = (
+  memory: Bytes,
+  spare: Uint8Array | undefined,
+  length: number,
+): Uint8Array =>
+  spare !== undefined && spare.buffer.byteLength >= length
+    ? new Uint8Array(spare.buffer, 0, length)
+    : memory.allocate(length);
+
+/**
+ * Reads a whole file into memory. Use this only for files of bounded size. `spare` is the result of
+ * an earlier call, and may be overwritten.
+ */
+export function* readFile(
+  directory: DataDirectory,
+  path: string,
+  spare?: Uint8Array,
+): Coroutine<Uint8Array> {
   const file = yield* value<DiskFile>(end => directory.disk.open(path, "read", end));
   try {
     const size = yield* value<number>(end => file.size(end));
-    const bytes = directory.bytes.allocate(size);
+    const bytes = reusing(directory.bytes, spare, size);
     const read = yield* value<number>(end => file.read(bytes, 0, end));
     return bytes.subarray(0, read);
   } finally {

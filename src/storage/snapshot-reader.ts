@@ -8,6 +8,7 @@ import type { DataDirectory } from "./data-directory.js";
 import { damaged, StorageError } from "./failure.js";
 import { HEAD_BYTES } from "./layout.js";
 import type { SnapshotName } from "./names.js";
+import { reusing } from "./segment-file.js";
 import {
   checkPiece,
   decodeEnd,
@@ -21,6 +22,8 @@ import {
   type SnapshotHead,
 } from "./snapshot-format.js";
 
+const VERIFIED_BYTES = 1024 * 1024;
+
 interface OpenFile {
   readonly directory: DataDirectory;
   readonly path: string;
@@ -33,6 +36,8 @@ export class FileSnapshotReader implements SnapshotReader {
   readonly #open: OpenFile;
   readonly #head: SnapshotHead;
   #isReading = false;
+  reusesMemory = false;
+  #spare: Uint8Array | undefined;
 
   constructor(
     open: OpenFile,
@@ -76,7 +81,8 @@ export class FileSnapshotReader implements SnapshotReader {
     const contentBytes = Math.min(most * capacity, sizeBytes - first * capacity);
     const count = Math.ceil(contentBytes / capacity);
     const at = piecesOffset(configurationBytes) + first * pieceBytes;
-    const pieces = directory.bytes.allocate(count * PIECE_HEADER_BYTES + contentBytes);
+    const pieces = reusing(directory.bytes, this.#spare, count * PIECE_HEADER_BYTES + contentBytes);
+    if (this.reusesMemory) this.#spare = pieces;
     const read = yield* value<number>(end => file.read(pieces, at, end));
 
     for (let n = 0; n < count; n += 1) {
@@ -93,16 +99,20 @@ export class FileSnapshotReader implements SnapshotReader {
   }
 
   /**
-   * Reads the whole snapshot to verify its checksums. `pace` runs after each piece.
+   * Reads the whole snapshot to verify its checksums. `pace` runs after each piece. Without
+   * it, several pieces are read at once.
    * @throws StorageError DAMAGED
    */
   *verify(pace?: (bytes: number) => Coroutine<void>): Coroutine<void> {
     const { sizeBytes, crc32 } = this.content;
     const { checksum } = this.#open.directory;
     const capacity = pieceCapacity(this.#head.pieceBytes);
+    this.reusesMemory = true;
     let crc = 0;
-    for (let at = 0; at < sizeBytes; at += capacity) {
-      crc = checksum.crc32(yield* this.readFrom(at), crc);
+    for (let at = 0; at < sizeBytes; ) {
+      const bytes = yield* this.readFrom(at, pace === undefined ? VERIFIED_BYTES : 0);
+      crc = checksum.crc32(bytes, crc);
+      at += bytes.length;
       if (pace !== undefined) yield* pace(capacity);
     }
     if (crc !== crc32) {

@@ -24,7 +24,7 @@ import { encodeEnd, encodeSnapshotHead, PIECE_HEADER_BYTES, sealPiece } from "./
 
 export interface SnapshotWriting {
   readonly pieceBytes: number;
-  /** True if no gap is needed after a piece, because the log is not in use. */
+  /** True if no gap is needed between the pieces, because the log is not in use. */
   readonly isHurried: boolean;
   /** True if the node does not depend on the snapshot, so a full disk fails only the snapshot. */
   readonly isOptional: boolean;
@@ -52,6 +52,10 @@ export class FileSnapshotSink implements SnapshotSink {
   #piece: Uint8Array;
   /** The pieces that are waiting to be written together. */
   readonly #sealed: Uint8Array[] = [];
+  /** Pieces that have been written. Reusing them saves garbage collections of the whole heap. */
+  readonly #spare: Uint8Array[] = [];
+  /** True if the current write, and the end of the file after it, must not wait for gaps. */
+  #isUrgent = false;
   #file: DiskFile | null = null;
   #position = 0;
   #filled = PIECE_HEADER_BYTES;
@@ -88,7 +92,8 @@ export class FileSnapshotSink implements SnapshotSink {
     return { sizeBytes: this.#sizeBytes, crc32: this.#crc };
   }
 
-  write(bytes: Uint8Array, onDone: StorageDone): void {
+  write(bytes: Uint8Array, onDone: StorageDone, isUrgent = false): void {
+    this.#isUrgent = isUrgent;
     this.#work(this.#write(bytes), onDone);
   }
 
@@ -164,8 +169,9 @@ export class FileSnapshotSink implements SnapshotSink {
       from += taken;
       if (this.#filled < this.#piece.length) continue;
       this.#seal(this.#piece.length);
-      if (this.#sealed.length * this.#piece.length < this.#directory.lead.writeBytesOf(this))
-        this.#piece = this.#directory.bytes.allocate(this.#piece.length);
+      const { length } = this.#piece;
+      if (this.#isUrgent && bytes.length - from >= length - PIECE_HEADER_BYTES)
+        this.#piece = this.#spare.pop() ?? this.#directory.bytes.allocate(length);
       else yield* this.#flush();
     }
     this.#sizeBytes += bytes.length;
@@ -179,9 +185,8 @@ export class FileSnapshotSink implements SnapshotSink {
       this.#piece.fill(0, this.#filled, length);
       this.#seal(length);
     }
-    if (this.#sealed.length > 0) yield* this.#flush();
     const { bytes, checksum, disk, path } = this.#directory;
-    yield* this.#place(file, [encodeEnd(this.taken, bytes, checksum)]);
+    yield* this.#place(file, [...this.#sealed.splice(0), encodeEnd(this.taken, bytes, checksum)]);
     this.#file = null;
     yield* done(end => file.close(end));
     if (!this.#fate.isWanted()) {
@@ -220,14 +225,17 @@ export class FileSnapshotSink implements SnapshotSink {
 
   *#flush(): Coroutine<void> {
     assert(this.#file !== null, "pieces go into an open file");
-    yield* this.#place(this.#file, this.#sealed.splice(0));
+    const pieces = this.#sealed.splice(0);
+    yield* this.#place(this.#file, pieces);
+    // The last piece is `#piece`.
+    this.#spare.push(...pieces.slice(0, -1));
   }
 
   *#place(file: DiskFile, parts: readonly Uint8Array[]): Coroutine<void> {
-    const isHurried = this.#writing.isHurried || parts.length > 1;
+    const isUrgent = this.#writing.isHurried || this.#isUrgent;
     // Every earlier piece is synced, so writing these parts again makes up for a failed attempt.
     yield* this.#withRoom(() =>
-      this.#directory.inBackground(false, writePiece(file, parts, this.#position), isHurried),
+      this.#directory.inBackground(isUrgent, writePiece(file, parts, this.#position)),
     );
     for (const { length } of parts) this.#position += length;
     if (this.#aborted) throw new StorageError(this.#closed());

@@ -1,7 +1,8 @@
 /**
  * Schedules background writes: zero-filling, snapshots and log compaction. Only one background
  * write runs at a time. While the log is in use, the throttle waits between these writes, so that
- * the log's syncs do not have to queue behind them. The throttle itself writes nothing.
+ * the log's syncs do not have to queue behind them. Urgent writes wait for no such gap, and take
+ * turns with each other. The throttle itself writes nothing.
  */
 import { assert } from "../base/assert.js";
 import type { Cancel, Clock } from "../base/ports.js";
@@ -9,10 +10,17 @@ import type { Cancel, Clock } from "../base/ports.js";
 /** The log counts as idle when it has not begun a batch for this many gaps. */
 const IDLE_GAPS = 10;
 
+/** An ordinary write lets at most this many urgent writes pass, so that it does not starve. */
+const MAX_OVERTAKEN = 2;
+
 export class Throttle {
   readonly #clock: Clock;
   readonly #gapMs: number;
-  readonly #waiting: (() => void)[] = [];
+  readonly #urgent: (() => void)[] = [];
+  readonly #ordinary: (() => void)[] = [];
+  /** The number of urgent writes that have passed the first ordinary write. */
+  #overtaken = 0;
+  #runsUrgent = false;
   /** The time at which the log began its last batch. */
   #logUsedMs = Number.NEGATIVE_INFINITY;
   #busy = false;
@@ -28,23 +36,20 @@ export class Throttle {
    * Calls `begin` when the write may start. The caller must call `end` when the write is complete.
    */
   enter(begin: () => void, urgent: boolean): void {
-    if (!this.#busy) {
-      this.#busy = true;
-      begin();
-    } else if (urgent) {
-      this.#waiting.unshift(begin);
-      this.#skipGap();
-    } else {
-      this.#waiting.push(begin);
-    }
+    (urgent ? this.#urgent : this.#ordinary).push(begin);
+    if (!this.#busy) this.#next();
+    else if (urgent) this.#skipGap();
   }
 
-  /**
-   * Finishes a write. With `hurried`, the next write may start immediately even if the log is busy.
-   */
-  end(hurried: boolean): void {
+  /** True while an urgent write is running or waiting. */
+  get hasUrgent(): boolean {
+    return this.#runsUrgent || this.#urgent.length > 0;
+  }
+
+  end(): void {
     assert(this.#busy, "a write that began ends");
-    if (hurried || this.#stopped || this.#isIdle()) {
+    this.#runsUrgent = false;
+    if (this.#urgent.length > 0 || this.#stopped || this.#isIdle()) {
       this.#next();
       return;
     }
@@ -84,7 +89,10 @@ export class Throttle {
   }
 
   #next(): void {
-    const begin = this.#waiting.shift();
+    const isOvertaking = this.#urgent.length > 0 && this.#overtaken < MAX_OVERTAKEN;
+    this.#overtaken = isOvertaking && this.#ordinary.length > 0 ? this.#overtaken + 1 : 0;
+    this.#runsUrgent = isOvertaking;
+    const begin = (isOvertaking ? this.#urgent : this.#ordinary).shift();
     this.#busy = begin !== undefined;
     begin?.();
   }

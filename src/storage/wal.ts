@@ -98,6 +98,8 @@ export class Wal {
   writtenBytes = 0;
   /** The number of the last durable batch, or 0 if no batch is durable yet. */
   durableBatch: number;
+  /** The commit index in that batch. */
+  durableCommitted: LogIndex;
   /** The bytes that are appended but not yet durable, excluding padding. */
   pendingBytes = 0;
   #segment: Segment;
@@ -138,6 +140,7 @@ export class Wal {
     this.#hardState = start.hardState;
     this.#askedState = start.hardState;
     this.#committed = start.committed;
+    this.durableCommitted = start.committed;
     this.#peers = new Map(start.peers);
     this.#lastIndex = start.runs.lastIndex;
     this.#lastTerm = start.runs.lastTerm;
@@ -394,9 +397,9 @@ export class Wal {
     this.#position += this.#encoder.length;
     this.writtenBytes += this.#encoder.length;
     this.#directory.need.logBytes += this.#encoder.length;
-    this.#directory.lead.logged(this.#encoder.length);
     this.#previousCrc = this.#encoder.crc;
     this.durableBatch = this.#number;
+    this.durableCommitted = this.#committed;
     if (failure === null) this.#prepareInTime();
     const batch = this.#flying;
     this.#flying = [];
@@ -511,8 +514,6 @@ export class Wal {
       return false;
     }
     const old = this.#segment;
-    // With large batches, the unused ends of the segments take up to half of the log's space.
-    this.#directory.lead.logged(Math.max(0, old.sizeBytes - this.#position));
     this.#offset += Math.max(old.sizeBytes, this.#position);
     this.#segment = next;
     this.#position = HEAD_BYTES;

@@ -91,11 +91,11 @@ describe("the operator's pages", () => {
       path =>
         [
           ...read(path).matchAll(
-            /code: "(\w+_(?:DAMAGED|TOO_NEW|TOO_OLD|DIFFERS)|COMMAND_FAILED|SKIP_REJECTED|RESTART_NEEDED)"/g,
+            /code: "(\w+_(?:DAMAGED|TOO_NEW|TOO_OLD|DIFFERS)|COMMAND_FAILED|SKIP_REJECTED)"/g,
           ),
         ].map(match => match[1] ?? ""),
     );
-    expect(new Set(above).size).toBe(7);
+    expect(new Set(above).size).toBe(6);
     expect(told.sort()).toEqual([...new Set([...Object.values(LOG_FAILURE), ...above])].sort());
   });
 

@@ -10,6 +10,7 @@ function lagging(storage = {}, names = ["a", "b", "c"]) {
   const cluster = new Cluster(names, 1, {
     raft: { ...TEST_LIMITS.raft, ...memory, messageBytes: 3_000, windowBytes: 9_000 },
     storage: { ...TEST_LIMITS.storage, logPerSnapshot: 100, ...storage },
+    maxBacklogBytes: 20_000,
   });
   cluster.startAll();
   cluster.append("before");

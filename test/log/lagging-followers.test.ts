@@ -16,6 +16,7 @@ function leader() {
   const lagging = new LaggingFollowers({
     raft: () => raft as never,
     storage: { recentBase: 50, openCursor } as never,
+    unappliedAfter: () => Infinity,
     note: () => {},
     nameOf: String,
     wake,

@@ -123,6 +123,7 @@ export class FakeLog implements ReplicatedLog {
   bytesSinceSnapshot = 0;
   diskTrouble: NonNullable<LogStatus["diskTrouble"]> = {};
   snapshots: { readonly index: number; readonly slices: Uint8Array[]; done: boolean }[] = [];
+  snapshotWriteMs = 1;
   #sinkOpen = false;
   #caughtUp: { readonly index: number; readonly done: (confirmed: boolean) => void }[] = [];
 
@@ -269,8 +270,8 @@ export class FakeLog implements ReplicatedLog {
     const { loop } = this.#cluster;
     return {
       write: (slice, next) => {
-        snapshot.slices.push(slice);
-        loop.after(1, () => next(true));
+        snapshot.slices.push(slice.slice());
+        loop.after(this.snapshotWriteMs, () => next(true));
       },
       finish: done =>
         loop.defer(() => {

@@ -7,6 +7,8 @@
 export const RARE = {
   "snapshot installed by a lagging follower":
     "a running node replaces its state by the leader's snapshot",
+  "a state was discarded for a snapshot":
+    "a node has no state while it loads the leader's snapshot",
   "snapshot and appends raced": "entries after a snapshot arrive before it is restored",
   "state restored at start": "a node starts from its own snapshot and the log after it",
   "conflicting tail truncated": "a node's uncommitted tail is replaced by another leader's entries",

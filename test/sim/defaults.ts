@@ -140,6 +140,7 @@ export const FIXED_SCENARIOS = [
   "latentDamage",
   "outage",
   "catchUp",
+  "shortMemory",
   "resentItemClaim",
   "resentRunClaim",
   "damagedDisk",

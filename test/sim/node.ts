@@ -433,7 +433,9 @@ export class SimNode {
     return {
       restore: (source, done) => {
         truth.count("restores");
+        const old = this.#replica?.internals.machine;
         host.restore(source, () => {
+          if (old?.isHalfApplied === true) sometimes("a state was discarded for a snapshot");
           compare("restored");
           coverage.restored(source.index);
           if (this.#joins) sometimes("a new member started from a snapshot");
@@ -466,6 +468,7 @@ export class SimNode {
         if (log.status().appliedIndex % SLICED_HASH_EVERY === 0) compare("applied in slices");
       },
       mayApply: index => !process.isAlive || host.mayApply?.(index) !== false,
+      isPaused: () => process.isAlive && host.isPaused?.() === true,
       isBusy: () => host.isBusy?.() === true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => {

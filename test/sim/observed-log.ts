@@ -52,9 +52,9 @@ function readBack(sink: SnapshotSink, index: number, observer: Observer): Snapsh
   const made = observer.hash();
   const slices: Uint8Array[] = [];
   return {
-    write: (slice, next) => {
+    write: (slice, next, isUrgent) => {
       slices.push(slice.slice());
-      sink.write(slice, next);
+      sink.write(slice, next, isUrgent);
     },
     finish: done => {
       const loader = new SnapshotLoader(nodeBytes);

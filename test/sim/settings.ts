@@ -132,6 +132,11 @@ export function settingsOf(drawn: Drawn): Settings {
   };
 }
 
+/**
+ * Snapshots delay writes and pause applying, and the leader's snapshot never fits beside the state.
+ */
+export const SHORT_HEAP = { maxSnapshotRoomBytes: 16_000, largeWriteBytes: 100, twoStatesShare: 0 };
+
 export function nodeLimitsOf(drawn: Drawn): NodeLimits {
   const { raft, storage, peer } = DEFAULT_LOG_LIMITS;
   const { tailBytes, windowEntries, windowBytes, messageBytes } = drawn;
@@ -147,6 +152,9 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
   // Short, so that members need snapshots when they return.
   const tail = { tailBytes, laggingTailBytes, awayTicks: raft.electionTicksMin };
   const window = { windowEntries, windowBytes, messageBytes, committedBytes, unappliedBytes };
+  // With the smallest interval of snapshots, snapshots also have to catch up with the log.
+  const snapshotLeadBytes = snapshotAfterBytes === 3_000 ? 4 * 1024 : storage.maxLeadBytes;
+  const hasShortTail = drawn.laggingTailBytes < PLAIN.laggingTailBytes;
   return {
     logLimits: {
       ...DEFAULT_LOG_LIMITS,
@@ -157,14 +165,14 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
         batchBytes,
         pieceBytes,
         synchronousBytes,
-        // With the smallest interval of snapshots, snapshots also have to catch up with the log.
-        ...(snapshotAfterBytes === 3_000 ? { maxLeadBytes: 4 * 1024 } : {}),
+        maxLeadBytes: snapshotLeadBytes,
         // The states are small, so lagging members would otherwise nearly always get a snapshot.
         ...(drawn.windowEntries === 64 ? { logPerSnapshot: 100 } : {}),
       },
       peer: { ...peer, maxPeerBacklogBytes, maxAsksPerPeer, askTimeoutMs, bulkWindowBytes },
       sliceEntries,
       barrierMs,
+      ...(hasShortTail ? { maxBacklogBytes: 2 * laggingTailBytes } : {}),
       // One of four drawn values, so that only a quarter of the runs spend time on verifying.
       ...(snapshotAfterBytes === 10_000 ? { verifyEveryMs: 2_000 } : {}),
     },
@@ -174,6 +182,9 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       // The check for leaks waits 30 s, so a snapshot that lacked space must be retried sooner.
       snapshotRetryMs: 20_000,
       snapshotSliceBytes,
+      snapshotLeadBytes,
+      // A node with a short log in memory also behaves as if its heap were nearly full.
+      ...(hasShortTail && tailBytes === 2_000 ? SHORT_HEAP : {}),
       maxCommandsPerEntry,
       maxPendingProposals,
       maxLeasesPerBatch,

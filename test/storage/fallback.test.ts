@@ -188,7 +188,7 @@ it.each([
     bytes: nodeBytes,
     checksum: nodeChecksum,
     random: () => world.random,
-    limits: { storage: world.limits },
+    limits: { storage: world.limits, raft: {} },
     name: "seven",
     initialCluster: [],
     forceNewCluster,

@@ -1,11 +1,54 @@
 /** The log cannot outrun the snapshot that would shorten it. */
 import { expect, it } from "vitest";
+import { SnapshotPace } from "../../src/replica/host/snapshots/pace.js";
+import { Snapshots } from "../../src/replica/host/snapshots/snapshots.js";
+import { REPLICA_LIMITS } from "../../src/replica/kernel/limits.js";
+import type { Storage } from "../../src/storage/contract.js";
 import { entry, metadata, payload, SMALL, World } from "./world.js";
 
 const LEAD = 20_000;
 const SIZE = 200_000;
 /** The default sizes, divided by 64. */
 const LIMITS = { ...SMALL, segmentBytes: 128 * 1024, batchBytes: 16_384, installPieceBytes: 4_096 };
+
+/**
+ * Writes a snapshot at the replica's pace. Nothing delays the log, as on a follower with memory to
+ * spare.
+ */
+function paced(world: World, storage: Storage, size: number, snapshotLeadBytes = LEAD): void {
+  const limits = { ...REPLICA_LIMITS, snapshotLeadBytes, snapshotSliceBytes: 2_048 };
+  const nowMs = () => world.loop.monotonicMs();
+  const sink = storage.beginSnapshot(metadata(storage.lastIndex, 1));
+  let left = size;
+  const next = (maxBytes: number) => {
+    const length = Math.min(left, maxBytes);
+    left -= length;
+    return length === 0 ? null : payload(1, 1, length);
+  };
+  const counters = () => ({ stateBytes: size, historyBytes: 0 });
+  const storedBytes = () => storage.endOffset;
+  const snapshots = new Snapshots({
+    log: {
+      status: () => ({ bytesSinceSnapshot: Infinity }),
+      beginSnapshot: () => ({
+        write: (slice: Uint8Array, goOn: (ok: boolean) => void, isUrgent: boolean) =>
+          sink.write(slice, failure => goOn(failure === null), isUrgent),
+        finish: (done: (ok: boolean) => void) => sink.finish(failure => done(failure === null)),
+      }),
+    },
+    limits,
+    machine: () => ({ appliedIndex: 1, counters, snapshot: () => ({ next }) }),
+    copies: {
+      headroom: () => ({ freeBytes: Infinity, grownBytes: () => 0 }),
+      hold: (_: string, view: object) => ({ view, release() {} }),
+    },
+    pace: new SnapshotPace({ limits, storedBytes, nowMs, wake() {} }),
+    bytes: {},
+    nowMs,
+  } as never);
+  snapshots.look(0);
+  expect(world.loop.runUntil(() => snapshots.written === 1, 60_000)).toBe(true);
+}
 
 /** Writes a snapshot beside a writer that appends whenever its last entry is durable. */
 function snapshotBeside(entryBytes: number, writers = 1, size = SIZE) {
@@ -23,11 +66,7 @@ function snapshotBeside(entryBytes: number, writers = 1, size = SIZE) {
   for (let n = 0; n < writers; n += 1) write();
   world.loop.advance(200);
   const before = world.disk.usedBytes;
-  const sink = storage.beginSnapshot(metadata(1, 1));
-  const content = payload(1, 1, size);
-  for (let at = 0; at < size; at += 2_000)
-    world.wait(done => sink.write(content.subarray(at, at + 2_000), done));
-  world.wait(done => sink.finish(done));
+  paced(world, storage, size);
   isWriting = false;
   return { world, logGrowth: world.disk.usedBytes - before - size };
 }
@@ -107,12 +146,9 @@ it.each([
     storage.append({ entries: [{ ...entry(storage.lastIndex + 1, 1), payload: large }] }, write);
   };
   for (let n = 0; n < 16; n += 1) write();
-  const slice = payload(1, 1, 2_000);
   for (let round = 0; round < 12; round += 1) {
     world.loop.advance(everyMs);
-    const sink = storage.beginSnapshot(metadata(storage.lastIndex, 1));
-    for (let n = 0; n < slices; n += 1) world.wait(done => sink.write(slice, done));
-    world.wait(done => sink.finish(done));
+    paced(world, storage, slices * 2_000, limits.maxLeadBytes);
   }
   expect(peakBytes).toBeLessThan(30 * segmentBytes);
 });
@@ -122,7 +158,7 @@ it.each([4_000, 9_000, 16_000])("a snapshot keeps up with entries of %i bytes", 
   // One segment is prepared in advance.
   expect(logGrowth).toBeLessThan(SIZE + LEAD + LIMITS.segmentBytes);
   world.disk.crash();
-  expect(world.open().recovered.snapshot?.index).toBe(1);
+  expect(world.open().recovered.snapshot).not.toBeNull();
 });
 
 it("a large snapshot keeps up with a backlog of large entries", () => {
@@ -130,17 +166,22 @@ it("a large snapshot keeps up with a backlog of large entries", () => {
   expect(logGrowth).toBeLessThan(10 * SIZE + LEAD + 2 * LIMITS.segmentBytes);
 });
 
-it("a snapshot that is far behind is written in bounded pieces", () => {
-  const world = new World(1, { ...LIMITS, maxLeadBytes: LEAD });
+it("an urgent slice goes to the disk in one write", () => {
+  const world = new World(1, LIMITS);
   const storage = world.fresh();
   world.append(storage, { entries: [entry(1, 1)] });
   const sink = storage.beginSnapshot(metadata(1, 1));
-  world.append(storage, { entries: [entry(2, 1, SIZE)] });
-  let largest = 0;
-  world.takesMs = ({ bytes }) => {
-    largest = Math.max(largest, bytes);
-    return 1;
-  };
-  world.fill(sink, payload(1, 1, SIZE));
-  expect(largest).toBe(8 * LIMITS.installPieceBytes);
+  const content = payload(1, 1, SIZE);
+  world.ok(done => sink.write(content.subarray(0, 1), done));
+  world.settle();
+  for (const [from, to] of [
+    [1, SIZE / 2],
+    [SIZE / 2, SIZE],
+  ]) {
+    const before = world.operations;
+    world.ok(done => sink.write(content.subarray(from, to), done, true));
+    expect(world.operations - before).toBe(1);
+  }
+  world.ok(done => sink.finish(done));
+  expect(world.readSnapshot(storage)).toEqual(content);
 });

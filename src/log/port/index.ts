@@ -32,15 +32,15 @@ export type AppendOutcome =
 
 /**
  * Writes a snapshot. Only one snapshot can be written at a time. Slices are written in the given
- * order, slowly enough not to delay appends.
+ * order, slowly enough not to delay appends. An urgent slice is written at the disk's speed.
  */
 export interface SnapshotSink {
   /**
-   * Writes `slice` (1 byte to 1 MiB) and takes ownership of it. Calls `next(true)` when the sink is
-   * ready for another slice. Calls `next(false)` if the snapshot was dropped, and the sink must not
-   * be used after that.
+   * Writes `slice` (1 byte to 4 MiB), which must not change until `next` is called. Calls
+   * `next(true)` when the sink is ready for another slice. Calls `next(false)` if the snapshot was
+   * dropped, and the sink must not be used after that.
    */
-  write(slice: Uint8Array, next: (goesOn: boolean) => void): void;
+  write(slice: Uint8Array, next: (goesOn: boolean) => void, isUrgent?: boolean): void;
   /**
    * Makes the snapshot durable. `done(false)` means that the snapshot was dropped. The log keeps
    * running in that case.
@@ -49,7 +49,10 @@ export interface SnapshotSink {
   abort(): void;
 }
 
-/** A durable snapshot being read. `read` yields the next slice, or null after the last slice. */
+/**
+ * A durable snapshot being read. `read` yields the next slice, or null after the last slice. It may
+ * overwrite the previous slice.
+ */
 export interface SnapshotSource {
   readonly index: LogIndex;
   readonly term: Term;
@@ -85,6 +88,11 @@ export interface LogHost {
    * blocked for several seconds transfers leadership.
    */
   mayApply?(index: LogIndex): boolean;
+  /**
+   * Returns true if the next entry must wait for the host's own snapshot, until the next tick or
+   * `resumeApplying`. Unlike a host that declines an entry, the host depends on no other node.
+   */
+  isPaused?(): boolean;
   /**
    * Called after each entry. Returns true if applying has taken too long in this event-loop
    * iteration. The remaining entries then wait for the next iteration, so that requests and
@@ -239,6 +247,10 @@ export interface LogStatus {
    * snapshots.
    */
   readonly bytesSinceSnapshot: number;
+  /** The bytes of log that were written before that snapshot began, but are not included in it. */
+  readonly backlogAtSnapshot?: number;
+  /** Grows by the disk space that new entries take. Only differences are meaningful. */
+  readonly storedBytes?: number;
   readonly snapshotIndex: LogIndex;
   /** The number of snapshots that this process has received from a leader and installed. */
   readonly installedSnapshots?: number;

@@ -6,7 +6,8 @@
  *   baseIndex <= applied <= applying <= committed <= lastIndex
  *   submittedToStorage <= lastIndex
  *
- * The one exception is that `applied` may be below `baseIndex` while a snapshot is being loaded.
+ * The exception is that `applied` may be below `baseIndex` while the caller loads a snapshot, or
+ * applies entries from its disk.
  *
  * Each entry is stored with the cumulative size of the log up to that entry, so the size of any
  * range of entries can be computed with one subtraction.
@@ -219,6 +220,11 @@ export class MemoryLog {
   /** Drops the applied entries up to `index`. */
   dropTo(index: LogIndex): void {
     this.drop(Math.min(index, this.applied, this.submittedToStorage));
+  }
+
+  unloadTo(index: LogIndex): void {
+    assert(index <= this.applying, "only what was handed out is unloaded");
+    this.drop(index);
   }
 
   private drop(to: number): void {

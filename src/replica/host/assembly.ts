@@ -76,6 +76,7 @@ import { recordsInMemory } from "./skipping/records.js";
 import { SkippedCommands } from "./skipping/skipped-commands.js";
 import { Fingerprints } from "./snapshots/fingerprints.js";
 import { HeldCopies } from "./snapshots/held-copies.js";
+import { SnapshotPace } from "./snapshots/pace.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 import { FlushScheduler } from "./turns/flush-scheduler.js";
 import { type TurnParts, Turns } from "./turns/turns.js";
@@ -85,7 +86,6 @@ export interface Assembly extends TurnParts {
   readonly coordinator: NodeCoordinator;
   readonly firstLinks: FirstLinks;
   readonly scheduler: FlushScheduler;
-  readonly forwardingServer: ForwardingServer;
   readonly skipped: SkippedCommands;
   readonly turns: Turns;
 }
@@ -105,7 +105,9 @@ export function assemble(options: ReplicaOptions): Assembly {
   const coordinator = new NodeCoordinator(core, health, firstLinks);
   const machine = (): StateMachine => core.machine;
   const fatal = (failure: LogFailure): void => shutdown.fatal(failure);
-  const snapshots = new Snapshots(log, limits, machine, core.copies, () => time.nowMs());
+  const { copies, snapshotPace: pace, bytes } = core;
+  const nowMs = (): number => time.nowMs();
+  const snapshots = new Snapshots({ log, limits, machine, copies, pace, bytes, nowMs });
   const grants = new PostponedGrants(core, leader.leaseClock, () => scheduler.schedule());
   const skipped = new SkippedCommands({
     log,
@@ -123,7 +125,7 @@ export function assemble(options: ReplicaOptions): Assembly {
   const entries = new Entries({ ...parts, fatal });
   const shutdown = new Shutdown({ ...parts, onFatal });
   const preferred = new PreferredLeader(core, options);
-  const turns = new Turns({ ...parts, entries, shutdown, preferred });
+  const turns = new Turns({ ...parts, entries, shutdown, preferred, forwardingServer });
   return {
     ...parts,
     entries,
@@ -159,10 +161,9 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
   const boot = random.below(2 ** 48);
   const shared = { batcher, breaks, bytes, limits, scheduler, self };
   const awaitsJump = (): boolean => core.machine.awaitsJump;
-  const proposals = new Proposals({ ...shared, log, boot, awaitsJump });
-  const forwardingServer = new ForwardingServer({ ...shared, log, life });
-  for (const code of [RPC.propose, RPC.openStream])
-    rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
+  const { copies, pace } = copiesAndPace(options, { log, limits, time, scheduler }, () => core);
+  const proposals = new Proposals({ ...shared, log, boot, awaitsJump, pace });
+  const forwardingServer = new ForwardingServer({ ...shared, log, life, pace, time });
   const forLeases = { log, clock, rpc, core: (): ReplicaCore => core };
   const clocks = { time, clusterTime, wall };
   const forLeader = { ...forLeases, ...shared, ...clocks };
@@ -195,14 +196,22 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     audit: new Audit(options.onAudit ?? (() => {}), () => time.nowMs()),
     backups: new BackupTimes(options.backupTimes),
     rechecks: new Rechecks(() => scheduler.schedule()),
-    copies: heldCopies(options, limits, forLeases.core),
+    copies,
+    snapshotPace: pace,
     life,
     machine,
   };
   const core: ReplicaCore = new ReplicaCore(parts, core => lateParts(core, options, scheduler));
+  serveMembers(core, forwardingServer);
+  return { core, clock, batcher, forwardingServer, leader };
+}
+
+function serveMembers(core: ReplicaCore, forwardingServer: ForwardingServer): void {
+  const { rpc } = core;
+  for (const code of [RPC.propose, RPC.openStream])
+    rpc.serveRaw(code, (from, respond) => forwardingServer.received(code, from, respond));
   rpc.serve(STATUS, (_request, respond) => respond(statusView(core, statusOf(core))));
   serveFormatOpening(core);
-  return { core, clock, batcher, forwardingServer, leader };
 }
 
 const forFormats = ({ newestFormat, areMembersAlike, onInfo }: ReplicaOptions) => ({
@@ -264,15 +273,24 @@ const announcingHandOvers = (log: ReplicatedLog, announce: () => void): Replicat
   },
 });
 
-function heldCopies(
+function copiesAndPace(
   options: ReplicaOptions,
-  { heapBytes }: ReplicaLimits,
+  parts: Pick<ReplicaCore, "log" | "limits" | "time"> & { readonly scheduler: FlushScheduler },
   core: () => ReplicaCore,
-): HeldCopies {
+): { copies: HeldCopies; pace: SnapshotPace } {
+  const { log, limits, time, scheduler } = parts;
   const { liveHeap = () => NEVER_MEASURED, onWarning: warn = () => {} } = options;
-  const { usedHeapBytes = () => liveHeap().bytes } = options;
+  const { usedHeapBytes = () => liveHeap().bytes, collectGarbage: collect = () => {} } = options;
   const stateBytes = (): number => core().machine.counters().stateBytes;
-  return new HeldCopies({ heapBytes, liveHeap, usedHeapBytes, stateBytes, warn });
+  const { heapBytes } = limits;
+  const copies = new HeldCopies({ heapBytes, liveHeap, usedHeapBytes, collect, stateBytes, warn });
+  const wake = (): void => {
+    scheduler.schedule();
+    log.resumeApplying?.();
+  };
+  const storedBytes = (): number => log.status().storedBytes ?? 0;
+  const nowMs = (): number => time.nowMs();
+  return { copies, pace: new SnapshotPace({ limits, storedBytes, nowMs, wake }) };
 }
 
 const localLeases = (log: ReplicatedLog, core: () => ReplicaCore): LocalLeases => ({

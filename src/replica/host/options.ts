@@ -68,6 +68,8 @@ export interface ReplicaOptions {
   readonly liveHeap?: () => LiveHeap;
   /** The current heap usage, including garbage. The default is the last value of `liveHeap`. */
   readonly usedHeapBytes?: () => number;
+  /** Runs a full garbage collection, after which `liveHeap` returns a new measurement. */
+  readonly collectGarbage?: () => void;
   /** The initial state if there is no snapshot. Defaults to an empty `Machine`. */
   readonly machine?: StateMachine;
 }

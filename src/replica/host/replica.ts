@@ -7,13 +7,16 @@ import type { Leadership, LogFailure, LogHost, SnapshotSource } from "../../log/
 import { type Assembly, assemble } from "./assembly.js";
 import type { NodeCoordinator } from "./dispatch/node-coordinator.js";
 import type { Replica, ReplicaOptions } from "./options.js";
+import { OldState } from "./snapshots/old-state.js";
 import { readSnapshot } from "./snapshots/restoring.js";
 
 class Running implements Replica, LogHost {
   readonly #parts: Assembly;
+  readonly #note: (message: string) => void;
 
-  constructor(parts: Assembly) {
+  constructor(parts: Assembly, note: (message: string) => void) {
     this.#parts = parts;
+    this.#note = note;
   }
 
   get coordinator(): NodeCoordinator {
@@ -66,13 +69,13 @@ class Running implements Replica, LogHost {
     const { snapshots, stateLimits, core, skipped, batcher, scheduler } = this.#parts;
     snapshots.abort();
     stateLimits.loading();
-    const isFirst = core.machine.appliedIndex === 0;
+    const old = new OldState(core, this.#note);
     readSnapshot(
       source,
       core.bytes,
-      () => isFirst || !stateLimits.isCrowded,
+      sliceBytes => old.makeRoom(sliceBytes),
       machine => {
-        const before = core.machine;
+        const holdings = old.holdings();
         skipped.restored();
         machine.skip(skipped.ids);
         core.machine = machine;
@@ -96,9 +99,10 @@ class Running implements Replica, LogHost {
         core.workerRecords.restored();
         core.tenantHints.restored();
         core.fingerprints.restored();
-        core.subscriptions.restored(before, machine);
+        core.subscriptions.restored(holdings, machine);
         scheduler.schedule();
         done();
+        old.replaced();
       },
       failure => this.fatal(failure),
     );
@@ -106,6 +110,14 @@ class Running implements Replica, LogHost {
 
   mayApply(index: LogIndex): boolean {
     return !this.#parts.core.machine.isHalfApplied && this.#parts.skipped.mayApply(index);
+  }
+
+  isPaused(): boolean {
+    const { snapshotPace, log } = this.#parts.core;
+    if (!snapshotPace.pausesApplying) return false;
+    // A new leader renews no lease until it has applied its backlog.
+    const { leader, serving } = log.leadership();
+    return serving || leader !== log.status().nodeId;
   }
 
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
@@ -171,5 +183,5 @@ class Running implements Replica, LogHost {
 }
 
 export function createReplica(options: ReplicaOptions): Replica {
-  return new Running(assemble(options));
+  return new Running(assemble(options), options.onInfo ?? (() => {}));
 }

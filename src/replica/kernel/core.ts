@@ -48,6 +48,7 @@ import type { ItemWaits } from "../features/waits/item-waits.js";
 import type { WatchHub } from "../features/watch/hub.js";
 import type { Fingerprints } from "../host/snapshots/fingerprints.js";
 import type { HeldCopies } from "../host/snapshots/held-copies.js";
+import type { SnapshotPace } from "../host/snapshots/pace.js";
 import type { Outbox } from "./calls/outbox.js";
 import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
@@ -100,6 +101,7 @@ class EarlyParts {
   readonly backups!: BackupTimes;
   readonly rechecks!: Rechecks;
   readonly copies!: HeldCopies;
+  readonly snapshotPace!: SnapshotPace;
   readonly life!: Life;
   machine!: StateMachine;
 }

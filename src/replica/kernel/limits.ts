@@ -120,6 +120,15 @@ export const REPLICA_LIMITS = {
    */
   snapshotAfterBytes: 64 * 1024 * 1024,
   snapshotSliceBytes: 128 * 1024,
+  /** See `host/snapshots/pace.ts`. Only the simulator, which has no heap, limits the room. */
+  snapshotLeadBytes: SHARED_LIMITS.snapshotLeadBytes as number,
+  maxSnapshotRoomBytes: Number.POSITIVE_INFINITY,
+  /** A larger command waits if the leader's snapshot is far behind. */
+  largeWriteBytes: 4 * 1024,
+  /**
+   * Beyond this share of the heap, the old state is dropped while the leader's snapshot is loaded.
+   */
+  twoStatesShare: 0.7,
   /**
    * The minimum time between the start of a snapshot that failed for lack of space and the next
    * attempt.

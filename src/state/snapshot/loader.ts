@@ -3,7 +3,7 @@
  * rebuilds its indexes while its items are read, or after the last item.
  */
 
-import { DecodeError, Reader } from "../../base/codec.js";
+import { DecodeError, Reader, Writer } from "../../base/codec.js";
 import type { Bytes } from "../../base/ports.js";
 import { FIRST_ENTRY_FORMAT } from "../command/number.js";
 import { SINCE } from "../formats.js";
@@ -22,6 +22,8 @@ export class SnapshotLoader {
   readonly #state: MachineState;
   readonly #reader: Reader;
   #rest: Uint8Array;
+  /** Holds the rest of the last slice together with the next slice. */
+  readonly #joined: Writer;
   #items = 0;
   #ended = false;
   #stop: StateStop | null = null;
@@ -41,6 +43,7 @@ export class SnapshotLoader {
     };
     this.#readers = Object.assign(own, ...this.#sections);
     this.#rest = bytes.allocate(0);
+    this.#joined = new Writer(bytes, 1024);
     this.#reader = new Reader(bytes, this.#rest);
   }
 
@@ -52,7 +55,7 @@ export class SnapshotLoader {
    */
   add(slice: Uint8Array): StateStop | null {
     if (this.#stop !== null) return this.#stop;
-    const all = this.#rest.length === 0 ? slice : this.#joined(slice);
+    const all = this.#rest.length === 0 ? slice : this.#join(slice);
     let at = 0;
     for (;;) {
       const end = this.#readFrame(all, at);
@@ -71,11 +74,11 @@ export class SnapshotLoader {
     return new StateMachine(this.#bytes, this.#state.limits, this.#state);
   }
 
-  #joined(slice: Uint8Array): Uint8Array {
-    const all = this.#bytes.allocate(this.#rest.length + slice.length);
-    all.set(this.#rest);
-    all.set(slice, this.#rest.length);
-    return all;
+  #join(slice: Uint8Array): Uint8Array {
+    this.#joined.reset();
+    this.#joined.raw(this.#rest);
+    this.#joined.raw(slice);
+    return this.#joined.view();
   }
 
   /**

@@ -18,7 +18,7 @@ export interface StateView {
   readonly appliedIndex: number;
   /**
    * Returns the next slice, which has at most `maxBytes` bytes, or null at the end. `maxBytes` must
-   * be at least 1.
+   * be at least 1. The caller owns the slice.
    */
   next(maxBytes: number): Uint8Array | null;
 }
@@ -30,16 +30,16 @@ export class SnapshotStream implements StateView {
    * removed from this list.
    */
   readonly #parts: Part[];
+  readonly #bytes: Bytes;
   readonly #out: Writer;
-  /** Bytes that are encoded but not returned yet. */
-  #ready: Uint8Array;
+  /** How much of `#out` has been returned. */
   #handedOut = 0;
 
   constructor(bytes: Bytes, state: ReplicatedState) {
     this.appliedIndex = state.appliedIndex;
     this.#out = new Writer(bytes, 4096);
     const out = new ItemWriter(new Writer(bytes, 1024), this.#out);
-    this.#ready = bytes.allocate(0);
+    this.#bytes = bytes;
     writeHead(state, out);
     this.#parts = [
       ...SECTIONS.flatMap(section => section.parts(state, out)),
@@ -48,20 +48,18 @@ export class SnapshotStream implements StateView {
   }
 
   next(maxBytes: number): Uint8Array | null {
-    if (this.#handedOut === this.#ready.length) {
-      this.#fill(maxBytes);
-      this.#ready = this.#out.finish();
+    if (this.#out.length - this.#handedOut < maxBytes) {
+      const rest = this.#out.view().slice(this.#handedOut);
+      this.#out.reset();
+      this.#out.raw(rest);
       this.#handedOut = 0;
+      this.#fill(maxBytes);
     }
-    const left = this.#ready.length - this.#handedOut;
-    if (left === 0) return null;
-    if (this.#handedOut === 0 && left <= maxBytes) {
-      this.#handedOut = left;
-      return this.#ready;
-    }
-    const end = this.#handedOut + Math.min(left, maxBytes);
-    const slice = this.#ready.subarray(this.#handedOut, end);
-    this.#handedOut = end;
+    const next = this.#out.view().subarray(this.#handedOut, this.#handedOut + maxBytes);
+    if (next.length === 0) return null;
+    this.#handedOut += next.length;
+    const slice = this.#bytes.allocate(next.length);
+    slice.set(next);
     return slice;
   }
 

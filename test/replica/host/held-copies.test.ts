@@ -1,5 +1,5 @@
 /** Backups and keyspace hashes give way to a heap that is crowded and growing. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Failure, KeyspaceCopy, StateCopy } from "../../../src/replica/coordinator/index.js";
 import { HeldCopies } from "../../../src/replica/host/snapshots/held-copies.js";
 import { Cluster } from "../cluster.js";
@@ -109,4 +109,75 @@ test("growth of the state during a backup is not attributed to the backup", () =
   copies.hold("backup", "view");
   stateBytes = 44;
   expect([copies.withoutCopies(55), copies.withoutCopies(85)]).toEqual([55, 60]);
+});
+
+describe("a heap whose pages hold only two thirds", () => {
+  /** The live heap is `kept` percent at the next collection. */
+  function heapAt(percent: number, pageUse = 0.68) {
+    const heap = { kept: percent, live: { bytes: percent, collections: 1, pageUse } };
+    const copies = new HeldCopies({
+      heapBytes: 100,
+      liveHeap: () => heap.live,
+      usedHeapBytes: () => heap.live.bytes,
+      collect: () => {
+        heap.live = { bytes: heap.kept, collections: heap.live.collections + 1, pageUse };
+      },
+      stateBytes: () => 1,
+      warn: () => {},
+    });
+    copies.tick();
+    const apply = (bytes: number, keptBytes: number): void => {
+      copies.appliedBytes += bytes;
+      heap.kept += keptBytes;
+      copies.tick();
+    };
+    return { copies, heap, apply };
+  }
+
+  test("drops a copy before the pages run out, without waiting for V8's next collection", () => {
+    const { copies, heap, apply } = heapAt(55);
+    const copy = copies.hold("backup", "view");
+    apply(9, 9);
+    expect([copy.view, heap.live.collections]).toEqual(["view", 1]);
+    apply(1, 1);
+    expect(copy.view).toBeNull();
+  });
+
+  test("keeps a copy if the writes leave only garbage", () => {
+    const { copies, apply } = heapAt(65);
+    const copy = copies.hold("backup", "view");
+    for (let n = 0; n < 100; n++) apply(1, 0);
+    expect(copy.view).toBe("view");
+  });
+
+  test("drops a backup before the snapshot", () => {
+    const { copies, apply } = heapAt(55);
+    const held = [copies.hold("snapshot", "snapshot"), copies.hold("backup", "backup")];
+    apply(10, 10);
+    expect(held.map(({ view }) => view)).toEqual(["snapshot", null]);
+    apply(1, 1);
+    expect(held[0]?.view).toBeNull();
+  });
+
+  test("has less room for a snapshot", () => {
+    const free = [0.68, 1].map(pageUse => heapAt(34, pageUse).copies.headroom().freeBytes);
+    expect(free.map(Math.round)).toEqual([35, 51]);
+  });
+
+  test("charges a snapshot only with the writes that may still be in the heap", () => {
+    const { copies, apply } = heapAt(34);
+    const { grownBytes } = copies.headroom();
+    apply(20, 3);
+    expect(grownBytes()).toBe(20);
+    copies.collect();
+    apply(2, 0);
+    expect(grownBytes()).toBe(5);
+  });
+
+  test("is the only heap that is collected by force", () => {
+    const { copies, heap, apply } = heapAt(85, 0.95);
+    copies.hold("backup", "view");
+    apply(50, 0);
+    expect(heap.live.collections).toBe(1);
+  });
 });

@@ -67,7 +67,7 @@ class Member {
       rpc,
       clock: this.cluster.loop,
       machine: () => ({
-        appliedIndex: this.appliedIndex,
+        finishedIndex: this.appliedIndex,
         skipped: this.skipped,
         entryFormat: this.cluster.entryFormat,
         skip: ([id = ""]) => void toSkip.add(id),

@@ -2,8 +2,9 @@
 import { describe, expect, test } from "vitest";
 import type { ReplicatedLog, SnapshotSink } from "../../../src/log/port/index.js";
 import { HeldCopies } from "../../../src/replica/host/snapshots/held-copies.js";
+import { SnapshotPace } from "../../../src/replica/host/snapshots/pace.js";
 import { Snapshots } from "../../../src/replica/host/snapshots/snapshots.js";
-import { REPLICA_LIMITS } from "../../../src/replica/kernel/limits.js";
+import { REPLICA_LIMITS, type ReplicaLimits } from "../../../src/replica/kernel/limits.js";
 import type { StateMachine } from "../../../src/state/index.js";
 
 const live = { bytes: 0, collections: 0 };
@@ -15,6 +16,25 @@ const heldCopies = (): HeldCopies =>
     stateBytes: () => 1,
     warn: () => {},
   });
+
+function snapshotsOf(log: object, limits: ReplicaLimits, machine: object, copies: HeldCopies) {
+  const nowMs = () => 0;
+  return new Snapshots({
+    log: log as ReplicatedLog,
+    limits,
+    machine: () => machine as StateMachine,
+    copies,
+    pace: new SnapshotPace({
+      limits,
+
+      storedBytes: () => 0,
+      nowMs,
+      wake: () => {},
+    }),
+    bytes: {},
+    nowMs,
+  });
+}
 
 test("one that the disk has no space for is tried again after a minute, not at once", () => {
   let begun = 0;
@@ -41,13 +61,7 @@ test("one that the disk has no space for is tried again after a minute, not at o
   } as unknown as StateMachine;
   const limits = { ...REPLICA_LIMITS, snapshotAfterBytes: 100, snapshotRetryMs: 60_000 };
   const copies = heldCopies();
-  const snapshots = new Snapshots(
-    log,
-    limits,
-    () => machine,
-    copies,
-    () => 0,
-  );
+  const snapshots = snapshotsOf(log, limits, machine, copies);
   for (let nowMs = 0; nowMs < 60_000; nowMs += 200) snapshots.look(nowMs);
   expect([begun, snapshots.failed, snapshots.written]).toEqual([1, 1, 0]);
   snapshots.look(60_000);
@@ -93,12 +107,11 @@ describe("before an orderly stop", () => {
     const machine = { appliedIndex: 1, counters: () => counters, snapshot: () => ({ next }) };
     const next = () => slices.pop() ?? null;
     const copies = heldCopies();
-    const snapshots = new Snapshots(
-      { status: () => status, beginSnapshot } as unknown as ReplicatedLog,
+    const snapshots = snapshotsOf(
+      { status: () => status, beginSnapshot },
       REPLICA_LIMITS,
-      () => machine as unknown as StateMachine,
+      machine,
       copies,
-      () => 0,
     );
     let isDone = false;
     snapshots.beforeStop(0, () => {
@@ -130,29 +143,4 @@ describe("before an orderly stop", () => {
     snapshots.look(2);
     expect([isDone(), snapshots.failed]).toEqual([true, 1]);
   });
-});
-
-test("a busy node writes larger slices, so that the snapshot does not take much longer", () => {
-  const waitsMs = [0, 7, 60, 1];
-  const asked: number[] = [];
-  let nowMs = 0;
-  const sink: SnapshotSink = {
-    write: (_, next) => {
-      nowMs += waitsMs.shift() ?? 0;
-      next(true);
-    },
-    finish: done => done(true),
-    abort: () => {},
-  };
-  const next = (bytes: number) => (asked.push(bytes) > 4 ? null : new Uint8Array(1));
-  const machine = { appliedIndex: 1, counters: () => ({}), snapshot: () => ({ next }) };
-  const log = { status: () => ({ bytesSinceSnapshot: Infinity }), beginSnapshot: () => sink };
-  new Snapshots(
-    log as unknown as ReplicatedLog,
-    { ...REPLICA_LIMITS, snapshotSliceBytes: 100 },
-    () => machine as unknown as StateMachine,
-    heldCopies(),
-    () => nowMs,
-  ).look(0);
-  expect(asked).toEqual([100, 100, 200, 400, 100]);
 });

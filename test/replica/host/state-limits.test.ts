@@ -167,11 +167,12 @@ describe("how much history is kept", () => {
   });
 });
 
-test("a snapshot that does not fit beside the present state is left to a new start", () => {
+test("a snapshot that does not fit beside the present state replaces that state", () => {
   const s = new Cluster(2, { heapBytes: HEAP, snapshotAfterBytes: 1 });
   s.result(s.client().call("kv.put", { key: "a", value: "1" }));
   s.loop.runUntil(() => s.log(1).snapshots.some(({ done }) => done));
   s.live[1] = { bytes: 0.95 * HEAP, collections: 1 };
   s.log(2).jump(s.log(1));
-  expect(() => s.loop.advance(100)).toThrow("no room for the snapshot at index");
+  s.loop.advance(100);
+  expect(s.replicas[1]?.hash()).toEqual(s.replicas[0]?.hash());
 });

@@ -18,6 +18,7 @@ function refusedAfterSnapshot(code: string): Failure[] {
     awaitsJump: () => false,
     log: log as never,
     batcher: batcher as never,
+    pace: { delays: () => false },
     boot: 1,
     bytes: nodeBytes,
     limits: REPLICA_LIMITS,

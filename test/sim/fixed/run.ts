@@ -14,6 +14,7 @@ import { fullState } from "./full-state.js";
 import { latentDamage } from "./latent-damage.js";
 import { outage } from "./outage.js";
 import { resentItemClaim, resentRunClaim } from "./resent-claims.js";
+import { shortMemory } from "./short-memory.js";
 import type { Steps } from "./steps.js";
 
 const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> = {
@@ -22,6 +23,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   latentDamage,
   outage,
   catchUp,
+  shortMemory,
   resentItemClaim,
   resentRunClaim,
   divergence,

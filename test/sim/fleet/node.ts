@@ -147,6 +147,7 @@ export class FleetNode {
       },
       restore: (source, done) => host.restore(source, done),
       mayApply: index => host.mayApply?.(index) !== false,
+      isPaused: () => host.isPaused?.() === true,
       isBusy: () => host.isBusy?.() === true,
       idleUntilMs: () => host.idleUntilMs?.() ?? 0,
       turnEnded: () => {

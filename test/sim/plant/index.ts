@@ -14,6 +14,7 @@ import { JOB_REPORT_BUGS } from "./job-reports.js";
 import { JOB_BUGS } from "./jobs.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
+import { MEMORY } from "./memory.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
 import { PROGRESS } from "./progress.js";
@@ -37,6 +38,7 @@ export const BUGS: readonly Bug[] = [
   ...MEMBERSHIP,
   ...STORAGE,
   ...CATCH_UP,
+  ...MEMORY,
   ...REPLICA,
   ...STATE,
   ...STATE_SIZE_BUGS,

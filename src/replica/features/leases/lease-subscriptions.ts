@@ -17,7 +17,14 @@ import {
 } from "../../../state/index.js";
 import type { NodeTime } from "../../kernel/clock/time.js";
 import { endReason } from "../../kernel/results/views.js";
-import { type Loss, lostClaims, lostGrants, newYields } from "./skipped.js";
+import {
+  type Holdings,
+  holdingsOf,
+  type Loss,
+  lostClaims,
+  lostGrants,
+  newYields,
+} from "./skipped.js";
 
 const saidOf = ({ by, why }: Blame) => ({
   ...(by === "" ? {} : { by }),
@@ -171,6 +178,16 @@ export class LeaseSubscriptions {
     this.#end(lease.id, reason, lease.belongsTo !== "" && reason === "released");
   }
 
+  /** Returns what the attached leases hold in the state that a snapshot is about to replace. */
+  holdingsIn(machine: StateMachine): ReadonlyMap<string, Holdings> {
+    const all = new Map<string, Holdings>();
+    for (const lease of this.#byLease.keys()) {
+      const holdings = holdingsOf(lease, machine);
+      if (holdings !== null) all.set(lease, holdings);
+    }
+    return all;
+  }
+
   /**
    * Reports what happened to grants, claims, leases and yield requests after a snapshot replaced
    * the state. The snapshot skipped the entries that caused these changes, so nothing else would
@@ -181,28 +198,28 @@ export class LeaseSubscriptions {
    * such a lease before this node knows the lease. The response to the client's hello waits until
    * this node has caught up.
    */
-  restored(before: StateMachine, machine: StateMachine): void {
+  restored(before: ReadonlyMap<string, Holdings>, machine: StateMachine): void {
     for (const lease of [...this.#byLease.keys()].sort()) {
-      const [old, current] = [before, machine].map(({ state }) => state.leases.get(lease));
+      const [old, current] = [before.get(lease), machine.state.leases.get(lease)];
       if (old === undefined) {
         if (current !== undefined) this.leaseGranted(current);
       } else if (current !== undefined && current.user !== old.user) {
         // The lease has ended, and another user has chosen its ID.
         this.#end(lease, "forgotten", false);
       } else {
-        this.#reportSkipped(lease, before, machine);
+        this.#reportSkipped(old, machine);
         if (current === undefined)
           this.#end(lease, leaseEndReason(machine.state, lease) ?? "forgotten", false);
       }
     }
   }
 
-  #reportSkipped(lease: string, before: StateMachine, machine: StateMachine): void {
-    const attachment = this.#byLease.get(lease);
+  #reportSkipped(before: Holdings, machine: StateMachine): void {
+    const attachment = this.#byLease.get(before.lease);
     if (attachment === undefined) return;
-    for (const loss of lostGrants(lease, before, machine)) this.#notify(attachment, loss, null);
-    for (const end of lostClaims(lease, before, machine)) this.claimEnded(end);
-    for (const ask of newYields(lease, before, machine)) this.yieldAsked(ask);
+    for (const loss of lostGrants(before, machine)) this.#notify(attachment, loss, null);
+    for (const end of lostClaims(before, machine)) this.claimEnded(end);
+    for (const ask of newYields(before, machine)) this.yieldAsked(ask);
   }
 
   #notify(attachment: Attachment, loss: Loss, releaser: Listener | null): void {

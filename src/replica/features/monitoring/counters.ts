@@ -21,7 +21,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
   const { leaseClock, keepAlives } = leader;
   const { passwords } = identification;
   const { states } = core.diagnosis;
-  const { nodeId } = core.log.status();
+  const { nodeId, bytesSinceSnapshot, backlogAtSnapshot = 0 } = core.log.status();
   const lastBackupMs = core.backups.until(core.wall.nowMs()).at(-1) ?? 0;
   return {
     connections: counted.connections,
@@ -51,6 +51,7 @@ export function countersOf(counted: Counted): Readonly<Record<string, number>> {
     snapshots_failed_total: snapshots.failed,
     snapshots_installed_total: core.log.status().installedSnapshots ?? 0,
     snapshot_bytes_total: snapshots.bytes,
+    log_bytes_since_snapshot: bytesSinceSnapshot + backlogAtSnapshot,
     disk_damaged_files_total: core.log.status().diskTrouble?.damagedFiles ?? 0,
     copies_aborted_total: core.copies.aborted,
     backup_last_success_timestamp_seconds: lastBackupMs / 1_000,

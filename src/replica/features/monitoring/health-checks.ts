@@ -19,8 +19,9 @@ export class HealthChecks {
 
   check(done: (isHealthy: boolean) => void): void {
     const { gate, outbox, reads, starting } = this.#core;
-    if (starting || (gate.isClosed && this.#staysHealthy)) {
-      outbox.post({ deliver: () => done(!starting) });
+    const lacksState = starting || gate.isReloading;
+    if (lacksState || (gate.isClosed && this.#staysHealthy)) {
+      outbox.post({ deliver: () => done(!lacksState) });
       return;
     }
     const check = { done };
@@ -38,8 +39,10 @@ export class HealthChecks {
    * back.
    */
   betweenSlices(): void {
-    if (this.#pending.size === 0 || !this.#staysHealthy) return;
-    for (const { done } of this.#pending) this.#core.outbox.post({ deliver: () => done(true) });
+    const { gate, outbox } = this.#core;
+    const { isReloading } = gate;
+    if (this.#pending.size === 0 || !(isReloading || this.#staysHealthy)) return;
+    for (const { done } of this.#pending) outbox.post({ deliver: () => done(!isReloading) });
     this.#pending.clear();
   }
 

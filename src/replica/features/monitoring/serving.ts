@@ -19,7 +19,7 @@ export interface ServingParts {
   readonly log: Pick<ReplicatedLog, "barrier" | "leadership">;
   readonly time: Pick<NodeTime, "nowMs">;
   readonly limits: Pick<ReplicaLimits, "minPaceMs" | "pacePerConnectionMs" | "electionTimeoutMs">;
-  readonly gate: { readonly isClosed: boolean };
+  readonly gate: { readonly isClosed: boolean; readonly isReloading?: boolean };
   readonly proposals: { readonly blockedMs: number };
   readonly life: { readonly phase: string };
 }
@@ -60,7 +60,7 @@ export class Serving {
 
   get isServing(): boolean {
     const { time, log, gate, proposals, life } = this.#parts;
-    if (life.phase !== "running") return false;
+    if (life.phase !== "running" || gate.isReloading === true) return false;
     const nowMs = time.nowMs();
     if (log.leadership().leader === null) {
       this.#leaderlessSinceMs ??= nowMs;

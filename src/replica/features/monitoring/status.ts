@@ -14,6 +14,7 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
   const leader = members.find(({ id }) => id === status.leader);
   return {
     ...status,
+    ...(core.gate.isReloading ? { waitingFor: "the leader's snapshot to be loaded" } : {}),
     ...(leader === undefined ? {} : { leaderUrls: leader.clientUrls }),
     memberUrls: members.flatMap(({ clientUrls }) => clientUrls),
     revision,

@@ -56,6 +56,7 @@ export class Entries {
     const { core, batcher, skipped } = this.#parts;
     assert(!core.gate.isClosed, "the gate opens before the next entry");
     this.applied++;
+    core.copies.appliedBytes += payload.length;
     // The log calls `turnEnded` after the entries of an iteration, which flushes the outbox.
     core.outbox.expectFlush();
     batcher.committed(index);

@@ -41,6 +41,12 @@ export interface LiveHeap {
   readonly bytes: number;
   /** The number of full collections so far. If the number is 0, nothing has been measured yet. */
   readonly collections: number;
+  /**
+   * The share of a page of the heap that objects can use; default 1. A page of 256 KiB holds only
+   * two strings of 88 KB, so a heap of such strings is full at two thirds of its limit. This is an
+   * estimate, and must not lower the limit on the state.
+   */
+  readonly pageUse?: number;
 }
 
 export const NEVER_MEASURED: LiveHeap = { bytes: 0, collections: 0 };

@@ -14,7 +14,7 @@ import type { ReplicaCore } from "../../kernel/core.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
-import { fittingState, isCrowded, type LiveHeap, NEVER_MEASURED } from "./fitting-state.js";
+import { fittingState, type LiveHeap, NEVER_MEASURED } from "./fitting-state.js";
 
 /** The history size is limited to the state size limit divided by this number. */
 const HISTORY_SHARE = 16;
@@ -70,11 +70,6 @@ export class StateLimits {
       const isKnown = !this.#isLoading && core.machine.appliedIndex > 0;
       respond(isKnown ? this.#fittingHere() : NOT_KNOWN);
     });
-  }
-
-  /** True if the heap is too full to hold a copy of its contents. */
-  get isCrowded(): boolean {
-    return isCrowded(this.#core.limits.heapBytes, this.#liveHeap());
   }
 
   /**

@@ -43,7 +43,7 @@ export interface SkippedCommandsPorts {
   readonly log: Pick<ReplicatedLog, "leadership" | "members" | "status" | "resumeApplying">;
   readonly rpc: SurveyPorts["rpc"];
   readonly clock: Clock;
-  readonly machine: () => Pick<StateMachine, "appliedIndex" | "entryFormat" | "skipped" | "skip">;
+  readonly machine: () => Pick<StateMachine, "finishedIndex" | "entryFormat" | "skipped" | "skip">;
   /** The ids given with `--skip-command`. */
   readonly requested: readonly string[];
   readonly records: SkipRecords;
@@ -280,7 +280,7 @@ export class SkippedCommands {
 
   #report(): SkipReport {
     const { log, machine, requested } = this.#ports;
-    const { appliedIndex, skipped } = machine();
+    const { finishedIndex: appliedIndex, skipped } = machine();
     const ahead = this.ids.filter(id => entryOf(id) > appliedIndex);
     const isSuperseded = (id: string): boolean =>
       ahead.some(other => other !== id && withoutSkipSuffix(other) === id);

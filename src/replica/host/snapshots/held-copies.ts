@@ -6,7 +6,7 @@
  * have stalled.
  */
 import type { Failure } from "../../coordinator/index.js";
-import { isCrowded, type LiveHeap } from "../leader/fitting-state.js";
+import { isCrowded, type LiveHeap, NEVER_MEASURED } from "../leader/fitting-state.js";
 
 /**
  * In a crowded heap, a copy is dropped once this share of the free heap has been used up since the
@@ -17,6 +17,14 @@ import { isCrowded, type LiveHeap } from "../leader/fitting-state.js";
 const NOTABLE_GROWTH = 1 / 4;
 /** The most heap that a counted byte of state uses; see `host/leader/fitting-state.ts`. */
 const MAX_HEAP_PER_BYTE = 2.5;
+/** V8 aborts the process when it needs more pages than the heap's limit allows. */
+const USABLE_PAGES = 0.95;
+/** A copy is planned to stay below this share, because a container must also fit the garbage. */
+const PLANNED_PAGES = 0.85;
+/** With a better use of its pages, the heap is crowded before it runs out of pages. */
+const POOR_PAGE_USE = 0.9;
+/** At least this share of the heap is applied between two forced collections. */
+const COLLECT_AFTER = 1 / 128;
 
 export type CopyPurpose = "snapshot" | "backup" | "keyspace hash" | "state fingerprint";
 
@@ -27,10 +35,22 @@ export interface HeldCopy<View> {
   release(): void;
 }
 
+export interface Headroom {
+  /** A cautious estimate of the heap that the copy may use up. */
+  readonly freeBytes: number;
+  /**
+   * Returns the size of the entries that have been applied since. What a collection has shown to be
+   * garbage does not count, so overwriting the same few keys costs nothing.
+   */
+  grownBytes(): number;
+}
+
 export interface CopyPorts {
   readonly heapBytes: number;
   readonly liveHeap: () => LiveHeap;
   readonly usedHeapBytes: () => number;
+  /** Runs a full collection, which updates `liveHeap`. */
+  readonly collect?: () => void;
   readonly stateBytes: () => number;
   readonly warn: (message: string) => void;
 }
@@ -55,6 +75,10 @@ export const copyAborted = (purpose: CopyPurpose): Failure => ({
 export class HeldCopies {
   readonly #ports: CopyPorts;
   readonly #held = new Map<HeldCopy<unknown>, Holding>();
+  /** The figures at the first tick after the last collection. */
+  #measured = { ...NEVER_MEASURED, appliedBytes: 0, stateBytes: 0 };
+  /** The total size of the entries and snapshots that the state has taken in. */
+  appliedBytes = 0;
   aborted = 0;
 
   constructor(ports: CopyPorts) {
@@ -81,6 +105,30 @@ export class HeldCopies {
     return bytes;
   }
 
+  /** The share of the heap's pages that is in use, including garbage. */
+  get usedShare(): number {
+    const { heapBytes, liveHeap, usedHeapBytes } = this.#ports;
+    return usedHeapBytes() / (liveHeap().pageUse ?? 1) / heapBytes;
+  }
+
+  /** Begins to measure the heap for a new copy. */
+  headroom(): Headroom {
+    const { heapBytes, liveHeap, usedHeapBytes, stateBytes } = this.#ports;
+    const { bytes, collections, pageUse = 1 } = liveHeap();
+    const addedBytes = Math.max(0, stateBytes() - this.#measured.stateBytes);
+    const measured = collections === 0 ? heapBytes : bytes + MAX_HEAP_PER_BYTE * addedBytes;
+    const baseBytes = Math.min(usedHeapBytes(), measured);
+    const appliedAtStart = this.appliedBytes;
+    const grownBytes = (): number => {
+      const last = this.#measured;
+      const applied = this.appliedBytes - appliedAtStart;
+      if (last.collections <= collections) return applied;
+      const kept = Math.max(0, last.bytes - baseBytes);
+      return Math.min(applied, kept + this.appliedBytes - last.appliedBytes);
+    };
+    return { freeBytes: PLANNED_PAGES * heapBytes - baseBytes / pageUse, grownBytes };
+  }
+
   /** `view` must have been taken from the current state. */
   hold<View>(purpose: CopyPurpose, view: View): HeldCopy<View> {
     const { liveHeap, stateBytes, usedHeapBytes } = this.#ports;
@@ -99,19 +147,56 @@ export class HeldCopies {
   }
 
   tick(): void {
+    this.#noteCollection();
     if (this.#held.size === 0) return;
-    const { heapBytes, liveHeap, warn } = this.#ports;
-    const live = liveHeap();
-    for (const [copy, holding] of this.#held) {
-      if (holding.collections === live.collections) continue;
-      holding.collections = live.collections;
-      holding.baseBytes = Math.min(holding.baseBytes, live.bytes);
-      const grownBytes = live.bytes - holding.baseBytes;
-      const isNotable = grownBytes > NOTABLE_GROWTH * (heapBytes - holding.baseBytes);
-      if (!isNotable || !isCrowded(heapBytes, live)) continue;
+    if (this.#mayLackPages) this.collect();
+    const live = this.#ports.liveHeap();
+    const costly = [...this.#held].filter(([, holding]) => this.#isCostly(holding, live));
+    // The node depends on its snapshot, whose growth is paced, so the other copies give way first.
+    const optional = costly.filter(([, { purpose }]) => purpose !== "snapshot");
+    for (const [copy, { purpose }] of optional.length > 0 ? optional : costly) {
       copy.release();
       this.aborted++;
-      warn(copyAborted(holding.purpose).message);
+      this.#ports.warn(copyAborted(purpose).message);
     }
+  }
+
+  /** Runs a full garbage collection. */
+  collect(): void {
+    this.#ports.collect?.();
+    this.#noteCollection();
+  }
+
+  #noteCollection(): void {
+    const { liveHeap, stateBytes } = this.#ports;
+    const live = liveHeap();
+    if (live.collections === this.#measured.collections) return;
+    this.#measured = { ...live, appliedBytes: this.appliedBytes, stateBytes: stateBytes() };
+  }
+
+  /**
+   * V8 schedules its collections by the size of the objects, so it can run out of pages without
+   * another measurement. Only a collection shows whether the copies or garbage have used them up.
+   */
+  get #mayLackPages(): boolean {
+    const { heapBytes, liveHeap } = this.#ports;
+    const { bytes, pageUse = 1 } = liveHeap();
+    const addedBytes = this.appliedBytes - this.#measured.appliedBytes;
+    if (pageUse >= POOR_PAGE_USE || addedBytes < COLLECT_AFTER * heapBytes) return false;
+    return bytes + addedBytes > USABLE_PAGES * pageUse * heapBytes;
+  }
+
+  /** Takes in a new measurement, and returns true if the copy must be dropped. */
+  #isCostly(holding: Holding, live: LiveHeap): boolean {
+    if (holding.collections === live.collections) return false;
+    holding.collections = live.collections;
+    holding.baseBytes = Math.min(holding.baseBytes, live.bytes);
+    const { heapBytes } = this.#ports;
+    const { bytes, pageUse = 1 } = live;
+    const hasGrownIn = (capacityBytes: number): boolean =>
+      bytes - holding.baseBytes > NOTABLE_GROWTH * Math.max(0, capacityBytes - holding.baseBytes);
+    if (isCrowded(heapBytes, live) && hasGrownIn(heapBytes)) return true;
+    const lacksPages = pageUse < POOR_PAGE_USE && bytes > USABLE_PAGES * pageUse * heapBytes;
+    return lacksPages && hasGrownIn(pageUse * heapBytes);
   }
 }

@@ -4,18 +4,11 @@ import type { Bytes } from "../../../base/ports.js";
 import type { LogFailure, SnapshotSource } from "../../../log/port/index.js";
 import { SnapshotLoader, type StateMachine, type StateStop } from "../../../state/index.js";
 
-const noRoom = (index: number): LogFailure => ({
-  code: "RESTART_NEEDED",
-  message:
-    `the heap has no room for the snapshot at index ${index} in addition to the current state. ` +
-    "Restart the node, which will then load the snapshot",
-});
-
-/** `hasRoom` is called before each slice. Either `done` or `failed` is called, exactly once. */
+/** `makeRoom` is called before each slice. Either `done` or `failed` is called, exactly once. */
 export function readSnapshot(
   source: SnapshotSource,
   bytes: Bytes,
-  hasRoom: () => boolean,
+  makeRoom: (sliceBytes: number) => void,
   done: (machine: StateMachine) => void,
   failed: (failure: LogFailure) => void,
 ): void {
@@ -32,10 +25,7 @@ export function readSnapshot(
         done(machine);
         return;
       }
-      if (!hasRoom()) {
-        fail(noRoom(source.index));
-        return;
-      }
+      makeRoom(slice.length);
       const stop = loader.add(slice);
       if (stop === null) source.read(take);
       else fail(stopped(stop));

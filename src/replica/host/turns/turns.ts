@@ -9,6 +9,7 @@ import type { PreferredLeader } from "../../features/members/preferred-leader.js
 import type { HealthChecks } from "../../features/monitoring/health-checks.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import type { EntryBatcher } from "../../kernel/proposals/entry-batcher.js";
+import type { ForwardingServer } from "../../kernel/proposals/forwarding-server.js";
 import type { Entries } from "../apply/entries.js";
 import type { LeaderDuties } from "../leader/leader-duties.js";
 import type { StateLimits } from "../leader/state-limits.js";
@@ -35,6 +36,7 @@ export interface TurnParts {
   /** Its timers wait while an entry is half applied. */
   readonly clock: Clock;
   readonly batcher: EntryBatcher;
+  readonly forwardingServer: ForwardingServer;
   readonly leader: LeaderDuties;
   readonly entries: Entries;
   readonly grants: PostponedGrants;
@@ -120,6 +122,7 @@ export class Turns {
     core.itemWaits.flush();
     core.runWaits.flush();
     core.proposals.flush(core.time.nowMs());
+    this.#parts.forwardingServer.flush();
     batcher.flush();
     leader.keepAlives.flush();
     core.reads.flush();
@@ -165,6 +168,7 @@ export class Turns {
     leader.tickLeases();
     this.#parts.batcher.flushHeld();
     core.proposals.tick(nowMs);
+    this.#parts.forwardingServer.tick();
     core.keepAlives.tick(nowMs);
     core.remaining.tick(nowMs);
     leader.keepAlives.tick();

@@ -19,7 +19,7 @@ import type { PermissionCheck } from "../permissions/operation-permissions.js";
 import type { Proposer } from "../proposals/proposal.js";
 import type { ReadTask } from "../reads/reads.js";
 import { encodingMs } from "../results/encoding-time.js";
-import { isFailure } from "../results/failure.js";
+import { isFailure, stateReplaced } from "../results/failure.js";
 import type { CallRequest, ClientConnection } from "./connection.js";
 import { identityOf } from "./identity.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
@@ -276,8 +276,11 @@ export function readInSteps<Name extends OperationName>(
   call: PendingCall<Name>,
   steps: Generator<void, ResultOf<Name> | Refusal, undefined>,
 ): void {
+  const { machine } = call.core;
   const step = (): void => {
     if (call.connection.hasLeft) call.onCancel?.();
+    // Reads run only between entries, so this state has been discarded.
+    if (machine.isHalfApplied) call.fail(stateReplaced());
     if (call.answered) return;
     const next = steps.next();
     if (next.done !== true) call.core.reads.readOwn(new Read(call, step, true));

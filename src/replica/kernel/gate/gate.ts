@@ -1,7 +1,8 @@
 /**
  * Holds back the replica's input while a log entry is half applied. To all code behind the gate,
  * the slices look as if the thread had been busy with the entry. Only keep-alives go around the
- * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md.
+ * gate. See docs/internals/adr/0016-large-commands-are-applied-in-slices.md. The gate is also
+ * closed while the node replaces a discarded state (`host/snapshots/old-state.ts`).
  */
 import { Ring } from "../../../base/ring.js";
 import type { TimeBudget } from "../../../base/time-budget.js";
@@ -13,6 +14,7 @@ export class Gate {
   readonly #events = new Ring<() => void>();
   readonly #fromClients = new Set<() => void>();
   #isClosed = false;
+  #isReloading = false;
 
   /** `wake` must cause a call of `flush`. */
   constructor(time: Pick<NodeTime, "budget">, wake: () => void) {
@@ -33,8 +35,20 @@ export class Gate {
     this.#isClosed = true;
   }
 
+  /** Closes the gate of a node that has discarded its state. */
+  closeForReload(): void {
+    this.#isClosed = true;
+    this.#isReloading = true;
+  }
+
+  /** True while the node has no state, because it is loading the leader's snapshot. */
+  get isReloading(): boolean {
+    return this.#isReloading;
+  }
+
   /** Runs the events that were held back, in order. The clients' input follows in `flush`. */
   open(): void {
+    this.#isReloading = false;
     this.#isClosed = false;
     for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift())
       event();

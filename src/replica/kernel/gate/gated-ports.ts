@@ -61,7 +61,7 @@ export const gatedLog = (log: ReplicatedLog, gate: Gate): ReplicatedLog => ({
 });
 
 const gatedSink = (sink: SnapshotSink, gate: Gate): SnapshotSink => ({
-  write: (slice, next) => sink.write(slice, gate.guard(next)),
+  write: (slice, next, isUrgent) => sink.write(slice, gate.guard(next), isUrgent),
   finish: done => sink.finish(gate.guard(done)),
   abort: () => sink.abort(),
 });

@@ -4,14 +4,18 @@
  * exactly the term that the request specifies, and only if the stream has no gap.
  *
  * Requests that arrive before this node serves are queued, even while the node is replaying its log
- * at startup. Requests that arrive after the node has lost leadership are rejected.
+ * at startup. So is a large request while the leader's snapshot is far behind, together with all
+ * later requests. Requests that arrive after the node has lost leadership are rejected.
  */
 import { assert } from "../../../base/assert.js";
 import { Reader, Writer } from "../../../base/codec.js";
 import type { NodeId, Term } from "../../../base/ids.js";
 import type { Bytes } from "../../../base/ports.js";
+import { Ring } from "../../../base/ring.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../../log/port/index.js";
+import type { SnapshotPace } from "../../host/snapshots/pace.js";
 import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
+import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
 import { decodeOrNull, RPC } from "../rpc/wire.js";
 import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
@@ -35,6 +39,7 @@ interface Held {
   /** A copy of the request's bytes that follow the request code. */
   readonly rest: Uint8Array;
   readonly answer: Answer;
+  readonly sinceMs: number;
 }
 
 /** One request whose commands are in entries that have not been appended yet. */
@@ -92,6 +97,8 @@ export interface ForwardingServerOptions {
   readonly self: () => NodeId;
   readonly log: Pick<ReplicatedLog, "leadership">;
   readonly life: { readonly phase: string };
+  readonly pace: Pick<SnapshotPace, "delays">;
+  readonly time: Pick<NodeTime, "nowMs">;
 }
 
 export class ForwardingServer {
@@ -102,10 +109,12 @@ export class ForwardingServer {
   readonly #self: () => NodeId;
   readonly #log: ForwardingServerOptions["log"];
   readonly #life: ForwardingServerOptions["life"];
+  readonly #pace: ForwardingServerOptions["pace"];
+  readonly #time: ForwardingServerOptions["time"];
   readonly #writer: Writer;
   readonly #sessions = new Map<number, Session>();
   #sessionsTerm = 0;
-  #held: Held[] = [];
+  readonly #held = new Ring<Held>();
 
   constructor(options: ForwardingServerOptions) {
     this.#batcher = options.batcher;
@@ -115,6 +124,8 @@ export class ForwardingServer {
     this.#self = options.self;
     this.#log = options.log;
     this.#life = options.life;
+    this.#pace = options.pace;
+    this.#time = options.time;
     this.#writer = new Writer(options.bytes, 16);
   }
 
@@ -123,11 +134,11 @@ export class ForwardingServer {
    */
   received(kind: number, from: Reader, answer: Answer): void {
     const now = this.#log.leadership();
-    if (this.#mayServeSoon(now)) {
+    if (this.#held.length > 0 || this.#mustWait(now, from.remaining, 0)) {
       if (this.#held.length >= MAX_HELD) return;
       const rest = this.#bytes.allocate(from.remaining);
       rest.set(from.raw("request", from.remaining));
-      this.#held.push({ kind, rest, answer });
+      this.#held.push({ kind, rest, answer, sinceMs: this.#time.nowMs() });
       return;
     }
     this.#handle(now, kind, from, answer);
@@ -135,12 +146,26 @@ export class ForwardingServer {
 
   /** Also called when the node has started. */
   leadershipChanged(now: Leadership): void {
-    if (this.#held.length === 0 || this.#mayServeSoon(now)) return;
-    const held = this.#held;
-    this.#held = [];
-    for (const { kind, rest, answer } of held) {
+    for (let first = this.#held.peek(); first !== undefined; first = this.#held.peek()) {
+      const { kind, rest, answer, sinceMs } = first;
+      if (this.#mustWait(now, rest.length, this.#time.nowMs() - sinceMs)) return;
+      this.#held.shift();
       this.#handle(now, kind, new Reader(this.#bytes, rest), answer);
+      this.#bytes.release?.(rest);
     }
+  }
+
+  /** Handles the queued requests that need not wait any longer. */
+  flush(): void {
+    if (this.#held.length > 0) this.leadershipChanged(this.#log.leadership());
+  }
+
+  tick(): void {
+    if (this.#held.length > 0) this.#scheduler.schedule();
+  }
+
+  #mustWait(now: Leadership, bytes: number, waitedMs: number): boolean {
+    return this.#mayServeSoon(now) || (now.serving && this.#pace.delays(bytes, waitedMs));
   }
 
   /** A starting node can win an election, but its log reports no leader until it has started. */

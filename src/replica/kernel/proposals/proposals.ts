@@ -22,6 +22,7 @@ import type { AppendRefusal, Leadership, ReplicatedLog } from "../../../log/port
 import type { CommandResult } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
 import type { Listener } from "../../features/leases/lease-subscriptions.js";
+import type { SnapshotPace } from "../../host/snapshots/pace.js";
 import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import {
@@ -52,6 +53,7 @@ export interface ProposalsOptions {
   readonly self: () => NodeId;
   /** Commands wait until the leader has appended a restored cluster's first entry. */
   readonly awaitsJump: () => boolean;
+  readonly pace: Pick<SnapshotPace, "delays">;
 }
 
 export class Proposals implements BatchSource, ForwardingOutcome {
@@ -62,6 +64,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #scheduler: FlushScheduler;
   readonly #self: () => NodeId;
   readonly #awaitsJump: () => boolean;
+  readonly #pace: ProposalsOptions["pace"];
   readonly #forwardingClient: ForwardingClient;
   readonly #table = new ProposalTable();
   /** All commands that are waiting to be submitted have this number or a higher number. */
@@ -87,6 +90,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#scheduler = options.scheduler;
     this.#self = options.self;
     this.#awaitsJump = options.awaitsJump;
+    this.#pace = options.pace;
     this.#forwardingClient = new ForwardingClient(options, this);
   }
 
@@ -303,6 +307,8 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     for (; this.#nextToHand < this.#table.nextNumber; this.#nextToHand++) {
       const proposal = this.#table.get(this.#nextToHand);
       if (proposal === undefined || !this.#canSubmit(proposal, term, nowMs)) continue;
+      const waitedMs = nowMs - proposal.deadlineMs + this.#limits.proposalTimeoutMs;
+      if (this.#pace.delays(proposal.bytes.length, waitedMs)) return;
       this.#hand(proposal);
       this.#gathered.push(proposal);
       if (!this.#batcher.add(term, proposal.bytes, this)) {

@@ -182,6 +182,12 @@ export class Reads {
     if (this.#waiting.length > 0) this.#scheduler.schedule();
   }
 
+  /** Fails the long reads that wait for their turn, which may be steps that refer to the state. */
+  failLong(failure: Failure): void {
+    for (let left = this.#long.length; left > 0; left--)
+      this.#take(this.#long.shift() as PendingRead)?.fail(failure);
+  }
+
   /** Fails all pending and future reads. */
   stop(): void {
     this.#stopping = true;

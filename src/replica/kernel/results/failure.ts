@@ -78,3 +78,8 @@ export const invalid = (parameter: string, message: string): Failure => ({
   message,
   details: { parameter },
 });
+
+export const stateReplaced = (): Failure => ({
+  code: "UNAVAILABLE",
+  message: "this node replaced its state during the read; retry on this or another node",
+});

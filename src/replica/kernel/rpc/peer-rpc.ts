@@ -32,7 +32,7 @@ export interface PeerRpcPorts {
   readonly bytes: Bytes;
   readonly self: () => NodeId;
   /** Holds back all requests and replies that no keep-alive needs. `log` must not be gated. */
-  readonly gate?: Pick<Gate, "isClosed" | "run">;
+  readonly gate?: Pick<Gate, "isClosed" | "run"> & { readonly isReloading?: boolean };
   /** Limits the requests that wait at the gate. */
   readonly room?: WaitingRoom;
 }
@@ -72,7 +72,10 @@ export class PeerRpc {
     const from = new Reader(this.#ports.bytes, request);
     const code = decodeOrNull(() => readRpc(from));
     if (code === null) return;
-    if (this.#mustWait(code)) this.#waitAtGate(request, respond);
+    // A new leader serves only after a majority has reported, which must not take as long as
+    // loading a snapshot. The report needs nothing that a discarded state lacks.
+    const passes = code === RPC.skipReport && this.#ports.gate?.isReloading === true;
+    if (this.#mustWait(code) && !passes) this.#waitAtGate(request, respond);
     else this.#raw.get(code)?.(from, respond);
   }
 
