@@ -12,6 +12,8 @@ export class OwnLag {
   readonly #applyQueue: ApplyQueue;
   readonly #maxBacklogBytes: number;
   #leaderCommit = 0;
+  /** True until the leader has committed an entry of its term. It renews no lease before that. */
+  #isLeaderNew = false;
 
   constructor(raft: Raft, applyQueue: ApplyQueue, maxBacklogBytes: number) {
     this.#raft = raft;
@@ -22,6 +24,7 @@ export class OwnLag {
   /** Call this after raft has processed the message. */
   received(message: Message): void {
     if (message.type !== "append" && message.type !== "heartbeat") return;
+    if (message.type === "heartbeat") this.#isLeaderNew = message.commitTerm !== message.term;
     this.#leaderCommit = Math.max(this.#leaderCommit, message.commit);
     if (this.#raft.committed >= this.#leaderCommit) this.snapshotsInRow = 0;
   }
@@ -45,6 +48,7 @@ export class OwnLag {
     if (message.type !== "append-reply" || message.rejected) return false;
     const { backlogBytes, backlogAtPause, isHeld } = this.#applyQueue;
     if (isHeld || backlogBytes <= this.#maxBacklogBytes) return false;
+    if (this.#isLeaderNew) return false;
     return message.index < this.#leaderCommit || backlogBytes > (backlogAtPause ?? backlogBytes);
   }
 }

@@ -6,8 +6,12 @@ import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
 
 const MIB = 1024 * 1024;
 
-function started(names: readonly string[], maxBacklogBytes = TEST_LIMITS.maxBacklogBytes) {
-  const raft = { ...TEST_LIMITS.raft, tailBytes: 3_000, laggingTailBytes: 5_000 };
+function started(
+  names: readonly string[],
+  maxBacklogBytes = TEST_LIMITS.maxBacklogBytes,
+  windowBytes = MIB,
+) {
+  const raft = { ...TEST_LIMITS.raft, tailBytes: 3_000, laggingTailBytes: 5_000, windowBytes };
   const cluster = new Cluster(names, 1, { raft, sliceBytes: 4_000, maxBacklogBytes });
   cluster.startAll();
   let written = 0;
@@ -116,6 +120,16 @@ test("the backlog of a paused follower is bounded even if the majority needs it"
   expect(cluster.leader().host.applied.length).toBeLessThan(25);
   resume();
   agree();
+});
+
+test("a paused follower with a full backlog lets a new leader serve", () => {
+  const { cluster, write } = started(["a", "b", "c"], 20_000, 2_000);
+  const leader = cluster.leader();
+  const [slow, other] = cluster.followers() as [TestNode, TestNode];
+  pause(slow);
+  write(100);
+  leader.kill();
+  cluster.until(() => other.running.leadership().serving, "a serving leader", 2_000);
 });
 
 test("a lack of file descriptors only delays the replay", () => {

@@ -115,9 +115,9 @@ class Running implements Replica, LogHost {
   isPaused(): boolean {
     const { snapshotPace, log } = this.#parts.core;
     if (!snapshotPace.pausesApplying) return false;
-    // A new leader renews no lease until it has applied its backlog.
     const { leader, serving } = log.leadership();
-    return serving || leader !== log.status().nodeId;
+    if (!serving && leader === log.status().nodeId) snapshotPace.stopPausing();
+    return snapshotPace.pausesApplying;
   }
 
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {

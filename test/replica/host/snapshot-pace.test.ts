@@ -112,15 +112,16 @@ describe("a leader whose snapshot is far behind", () => {
     expect(s.replicas[node - 1]?.coordinator.status().counters["proposals_again_total"]).toBe(0);
   });
 
-  test("pauses applying, unless it has just been elected and does not serve yet", () => {
+  test("pauses applying, also as a follower, but no longer once it has won an election", () => {
     const { s } = behind();
     const log = s.log(1);
-    const leadership = log.leadership();
-    expect(log.host.isPaused?.()).toBe(true);
-    log.see({ ...leadership, serving: false });
-    expect(log.host.isPaused?.()).toBe(false);
-    log.see({ ...leadership, leader: s.log(2).id, serving: false });
-    expect(log.host.isPaused?.()).toBe(true);
+    const leading = log.leadership();
+    const following = { ...leading, leader: s.log(2).id, serving: false };
+    const pauses = [leading, following, { ...leading, serving: false }, leading].map(now => {
+      log.see(now);
+      return log.host.isPaused?.();
+    });
+    expect(pauses).toEqual([true, true, false, false]);
   });
 
   test("hands a delayed write to the next leader", () => {

@@ -40,7 +40,7 @@ export interface Headroom {
   readonly freeBytes: number;
   /**
    * Returns the size of the entries that have been applied since. What a collection has shown to be
-   * garbage does not count, so overwriting the same few keys costs nothing.
+   * garbage does not count.
    */
   grownBytes(): number;
 }

@@ -60,6 +60,7 @@ interface Progress {
   storedBytes: number;
   writtenBytes: number;
   writtenAtMs: number;
+  mayPause: boolean;
 }
 
 const diskExcessBytes = ({ storedBytes, leadBytes, writtenBytes }: Progress): number =>
@@ -89,6 +90,7 @@ export class SnapshotPace {
       storedBytes: 0,
       writtenBytes: 0,
       writtenAtMs: nowMs(),
+      mayPause: true,
     };
   }
 
@@ -129,7 +131,17 @@ export class SnapshotPace {
    */
   get pausesApplying(): boolean {
     const progress = this.#progress;
-    return progress !== null && this.#heapExcess(progress) > 2 * STEP_SHARE && this.#hold(progress);
+    if (progress?.mayPause !== true) return false;
+    return this.#heapExcess(progress) > 2 * STEP_SHARE && this.#hold(progress);
+  }
+
+  /**
+   * Ends the pauses for the rest of this snapshot. A new leader renews no lease until it has
+   * applied its backlog, and the whole cluster would then wait for the snapshot to make up for that
+   * backlog.
+   */
+  stopPausing(): void {
+    if (this.#progress !== null) this.#progress.mayPause = false;
   }
 
   /** Returns the share of the room that has been used but not released yet. */

@@ -276,14 +276,16 @@ export function readInSteps<Name extends OperationName>(
   call: PendingCall<Name>,
   steps: Generator<void, ResultOf<Name> | Refusal, undefined>,
 ): void {
-  const { machine } = call.core;
+  const { reads } = call.core;
+  let unstarted: typeof steps | null = steps;
   const step = (): void => {
     if (call.connection.hasLeft) call.onCancel?.();
-    // Reads run only between entries, so this state has been discarded.
-    if (machine.isHalfApplied) call.fail(stateReplaced());
     if (call.answered) return;
-    const next = steps.next();
-    if (next.done !== true) call.core.reads.readOwn(new Read(call, step, true));
+    if (unstarted !== null) reads.started.set(call, unstarted);
+    unstarted = null;
+    const next = (reads.started.get(call) as typeof steps | undefined)?.next();
+    if (next === undefined) call.fail(stateReplaced());
+    else if (next.done !== true) reads.readOwn(new Read(call, step, true));
     else if (isRefusal(next.value)) call.refuse(next.value);
     else call.succeed(next.value);
   };

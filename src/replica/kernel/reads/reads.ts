@@ -94,6 +94,11 @@ export class Reads {
   #pending = 0;
   #retryAtMs = 0;
   #stopping = false;
+  /**
+   * The remaining steps of each call that reads in steps. They refer to the state, so only this map
+   * may keep them, even while a step waits for a slow client.
+   */
+  started = new WeakMap<object, Generator>();
   /** Whether this node has passed a read barrier since it started. */
   hasCaughtUp = false;
   barriers = 0;
@@ -182,8 +187,9 @@ export class Reads {
     if (this.#waiting.length > 0) this.#scheduler.schedule();
   }
 
-  /** Fails the long reads that wait for their turn, which may be steps that refer to the state. */
+  /** Fails the long reads that may refer to the state, and lets go of that state. */
   failLong(failure: Failure): void {
+    this.started = new WeakMap();
     for (let left = this.#long.length; left > 0; left--)
       this.#take(this.#long.shift() as PendingRead)?.fail(failure);
   }
