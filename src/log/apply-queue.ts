@@ -116,11 +116,11 @@ export class ApplyQueue {
   /** True if the next slice has something to apply. */
   get ready(): boolean {
     if (this.#isMidEntry) return true;
-    if (this.#restoring || (this.#queue.length === 0 && !this.#readsDisk)) return false;
+    if (this.#restoring || (this.#queue.length === 0 && !this.readsDisk)) return false;
     const next = logIndex(this.#index + 1);
     this.#isHeld = this.#host.mayApply?.(next) === false;
     if (this.#isHeld || this.#pauses()) return false;
-    return !this.#readsDisk || this.#stored.load(next, this.#storedUntil);
+    return !this.readsDisk || this.#stored.load(next, this.#storedUntil);
   }
 
   #pauses(): boolean {
@@ -134,7 +134,8 @@ export class ApplyQueue {
     return this.#backlogAtPause;
   }
 
-  get #readsDisk(): boolean {
+  /** True if the next entry is only on disk. */
+  get readsDisk(): boolean {
     return this.#index < this.#storedUntil;
   }
 
@@ -226,7 +227,7 @@ export class ApplyQueue {
     let entriesLeft = entries;
     let bytesLeft = bytes;
     while (this.ready && entriesLeft > 0 && bytesLeft > 0) {
-      const entry = this.#readsDisk ? this.#nextStored() : this.#next();
+      const entry = this.readsDisk ? this.#nextStored() : this.#next();
       if (entry.index > this.#pushedAfter) this.#backlogBytes -= sizeOf(entry);
       if (this.#backlogBytes === 0) this.#backlogAtPause = null;
       entriesLeft -= 1;

@@ -316,8 +316,9 @@ export class Loop {
     // Send the entries before writing them. This node's write may block the thread, and the
     // followers can write the entries in the meantime.
     if (ready.entries.length > 0 && limits.storage.synchronousBytes > 0) events.flush();
-    this.#persistQueue.accept(ready);
+    // The backlog that a snapshot replaces must not withhold the snapshot's acknowledgement.
     if (ready.snapshot !== null) applyQueue.restore(ready.snapshot);
+    this.#persistQueue.accept(ready);
     applyQueue.push(ready.committed);
     for (const request of ready.fetches) events.fetchRequested(request);
     for (const request of ready.snapshotRequests) events.snapshotRequested(request);

@@ -132,9 +132,14 @@ export class RunningLog {
 
   #makeApplyQueue(): ApplyQueue {
     const { storage, recovered, base: configuration } = this.#opened;
-    const { sliceBytes } = this.#options.limits;
-    const wake = (): void => this.#loop.wake();
-    const stored = new StoredEntries({ storage, sliceBytes, wake, failed: this.#failed });
+    const { limits, note } = this.#options;
+    const stored = new StoredEntries({
+      storage,
+      sliceBytes: limits.sliceBytes,
+      wake: () => this.#loop.wake(),
+      note,
+      failed: this.#failed,
+    });
     const start = { configuration, stored, storedUntil: recovered.stored.index };
     return new ApplyQueue(this.#host, start, {
       applied: index => {

@@ -7,6 +7,7 @@ import { type LogIndex, logIndex } from "../base/ids.js";
 import type { Entry } from "../raft/message/index.js";
 import type { LogCursor, Storage } from "../storage/contract.js";
 import { fromStorage, LOG_FAILURE } from "./failure.js";
+import type { LogNote } from "./options.js";
 import type { LogFailure } from "./port/index.js";
 
 export interface StoredEntriesParts {
@@ -15,8 +16,12 @@ export interface StoredEntriesParts {
   readonly sliceBytes: number;
   /** Called when entries have arrived from the disk. */
   readonly wake: () => void;
+  readonly note: LogNote;
   readonly failed: (failure: LogFailure) => void;
 }
+
+const LACKS_DESCRIPTORS =
+  "too many open files to read the log; this node applies no entries until a file can be opened";
 
 const unreadable = (index: LogIndex): LogFailure => ({
   code: LOG_FAILURE.damaged,
@@ -30,6 +35,8 @@ export class StoredEntries {
   #loaded: Entry[] = [];
   /** True during a read, and after a failed read that is not retried. */
   #isWaiting = false;
+  /** True from a read that lacked a file descriptor until the next successful read. */
+  #lacksDescriptors = false;
 
   constructor(parts: StoredEntriesParts) {
     this.#parts = parts;
@@ -68,15 +75,23 @@ export class StoredEntries {
       if (entries.length > 0) {
         this.#loaded = entries.toReversed();
         this.#isWaiting = false;
+        this.#lacksDescriptors = false;
         wake();
         return;
       }
       // The leader's snapshot has just replaced the log, and is about to be restored.
       if (storage.termAt(from) === null) return;
       if (failure === null) failed(unreadable(from));
-      // Clients can use up the descriptors for a while, so the loop's next pass retries the read.
-      else if (failure.diskCode === DISK_ERROR_CODE.descriptors) this.#isWaiting = false;
+      else if (failure.diskCode === DISK_ERROR_CODE.descriptors) this.#retry();
       else failed(fromStorage(failure));
     });
+  }
+
+  /** Clients can use up the descriptors for a while, so the loop's next pass retries the read. */
+  #retry(): void {
+    this.#isWaiting = false;
+    if (this.#lacksDescriptors) return;
+    this.#lacksDescriptors = true;
+    this.#parts.note("warn", LACKS_DESCRIPTORS, {});
   }
 }

@@ -144,6 +144,49 @@ test("a lack of file descriptors only delays the replay", () => {
   };
   agree();
   expect(failures).toBeGreaterThan(3);
+  expect(node.notes.filter(note => note.includes("too many open files"))).toHaveLength(1);
+});
+
+test("a new leader that cannot read its backlog lets another member serve", () => {
+  const { cluster, write, agree } = started(["a", "b", "c"]);
+  const leader = cluster.leader();
+  const slow = cluster.followers()[0] as TestNode;
+  const { nodeId } = slow.running.status();
+  const resume = pause(slow);
+  write(300);
+  slow.disk.fault = ({ kind }) => (kind === "read" ? "DESCRIPTORS" : null);
+  resume();
+  leader.running.transferLeadership(nodeId, () => {});
+  cluster.until(() => slow.running.leadership().leader === nodeId, "the transfer");
+  cluster.until(() => cluster.serving() !== null, "a serving leader", 4_000);
+  expect(cluster.serving()).not.toBe(slow);
+  slow.disk.fault = () => null;
+  agree();
+});
+
+test("the backlog that a snapshot replaces delays no commit while the snapshot loads", () => {
+  const { cluster, write } = started(["a", "b", "c"], 20_000);
+  const leader = cluster.leader();
+  const [slow, other] = cluster.followers() as [TestNode, TestNode];
+  leader.host.onWanted = () => leader.snapshot();
+  pause(slow);
+  write(100);
+  cluster.network.isolate(slow.name, [leader.name, other.name]);
+  cluster.advance((cluster.limits.raft.awayTicks + 1) * cluster.limits.tickMs + 70_000);
+  for (let n = 0; n < 2; n += 1) {
+    write(200);
+    cluster.until(leader.snapshot(), "a snapshot");
+  }
+  write(3);
+  let isLoading = false;
+  slow.host.restore = () => {
+    isLoading = true;
+  };
+  cluster.network.heal();
+  cluster.until(() => isLoading, "the installation", 60_000);
+  other.kill();
+  cluster.append("during");
+  cluster.until(() => leader.host.texts.includes("during"), "the commit", 1_000);
 });
 
 test("a backlog stays in memory until it is durable", () => {
