@@ -9,6 +9,7 @@ import holdfast.testing.Programs;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -151,7 +152,16 @@ class ProcessTest extends ClientFixture {
 
     private static long sockets() throws IOException {
       try (Stream<Path> files = Files.list(Path.of("/dev/fd"))) {
-        return files.filter(file -> !Files.isRegularFile(file) && !Files.isDirectory(file)).count();
+        return files.filter(Leftovers::isSocket).count();
+      }
+    }
+
+    /** The JVM's own threads briefly open files, so a listed descriptor may already be closed. */
+    private static boolean isSocket(Path descriptor) {
+      try {
+        return Files.readAttributes(descriptor, BasicFileAttributes.class).isOther();
+      } catch (IOException e) {
+        return false;
       }
     }
   }
