@@ -53,14 +53,20 @@ export function countJunit(tally, xml) {
 export function countGo(tally, jsonLines) {
   /** @type {Map<string, string>} */
   const outputs = new Map();
+  /** @type {Set<string>} */
+  const unfinished = new Set();
   for (const line of jsonLines.split("\n").filter(line => line.startsWith("{"))) {
     const { Action, Package, ImportPath, Test, Output = "" } = JSON.parse(line);
     const title = `${Package ?? ImportPath}${Test === undefined ? "" : `: ${Test}`}`;
     const output = (outputs.get(title) ?? "") + Output;
     outputs.set(title, output);
+    if (Action === "run") unfinished.add(title);
+    else if (["pass", "fail", "skip"].includes(Action)) unfinished.delete(title);
     if (Action === "fail" || Action === "build-fail") tally.fail(title, output);
     // Without a test's name, the line is about a package, which is skipped if it has no tests.
     else if (Action === "pass" && Test !== undefined) tally.pass(title);
     else if (Action === "skip" && Test !== undefined) tally.skip(title, output);
   }
+  // After a timeout, Go reports only the package as failed. The stacks are in the test's output.
+  for (const title of unfinished) tally.fail(`${title} did not finish`, outputs.get(title));
 }

@@ -170,6 +170,19 @@ describe("the summary", () => {
     expect(summaryOf(false)).toBe("3 passed, 3 failed, 3 skipped");
   });
 
+  test("names a Go test that hangs", () => {
+    const tally = new Tally(false);
+    const events = [
+      { Action: "run", Package: "p", Test: "Passes" },
+      { Action: "pass", Package: "p", Test: "Passes" },
+      { Action: "run", Package: "p", Test: "Hangs" },
+      { Action: "output", Package: "p", Test: "Hangs", Output: "panic: test timed out\n" },
+      { Action: "fail", Package: "p" },
+    ];
+    countGo(tally, events.map(event => JSON.stringify(event)).join("\n"));
+    expect(tally.failures).toEqual(["p", "p: Hangs did not finish\n    panic: test timed out"]);
+  });
+
   test("shows a failed Java test with its message and its own stack frames", () => {
     const tally = new Tally(false);
     const trace = "Error: <1>\n\tat org.junit.A.b(A.java:1)\n\tat holdfast.T.fails(T.java:7)\n";
