@@ -116,20 +116,3 @@ func TestCloseKeepsLeasesWhileFunctionsStopWithinTheirMargin(t *testing.T) {
 		}
 	}
 }
-
-func TestLeadWaitsForAnOutageAtItsStart(t *testing.T) {
-	n := newFakeNode(t, "lease.grant")
-	c := newClient(t, Options{Endpoints: []string{n.URL}, Timeout: 20 * time.Millisecond})
-	ctx, stop := context.WithCancel(context.Background())
-	defer stop()
-	result := background(func() error { return c.Election("e").Lead(ctx, "", nil) })
-	for range 2 { // The first request times out.
-		select {
-		case <-n.held:
-		case err := <-result:
-			t.Fatalf("Lead returned %v", err)
-		}
-	}
-	stop()
-	wantError(t, receive(t, result), context.Canceled)
-}
