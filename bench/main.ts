@@ -22,6 +22,7 @@ const { values: flags } = parseArgs({
     rounds: { type: "string" },
     "measure-ms": { type: "string" },
     "warm-up-ms": { type: "string" },
+    "round-trip-ms": { type: "string" },
     output: { type: "string" },
   },
 });
@@ -32,6 +33,8 @@ const usual = flags.quick
 const rounds = positive("rounds", flags.rounds ?? `${usual.rounds}`);
 const measureMs = positive("measure-ms", flags["measure-ms"] ?? `${usual.measureMs}`);
 const warmUpMs = positive("warm-up-ms", flags["warm-up-ms"] ?? `${usual.warmUpMs}`);
+const roundTripMs =
+  flags["round-trip-ms"] === undefined ? 0 : positive("round-trip-ms", flags["round-trip-ms"]);
 /**
  * The first workload also warms up the servers, which V8 and the JVM compile while they run. A
  * single worker needs as long, because V8 compiles a driver only after thousands of operations.
@@ -48,7 +51,7 @@ async function holdfast(directory: string, shapes: readonly Workload[]): Promise
   });
   return {
     versions: goDrivers?.size ? { go: await goVersion() } : {},
-    cluster: await startHoldfast(directory),
+    cluster: await startHoldfast(directory, undefined, roundTripMs),
     driver({ by }) {
       if (by === undefined) return [process.execPath, HOLDFAST_DRIVER];
       const program = goDrivers?.get(by);
@@ -132,7 +135,7 @@ async function startPeers(
 ): Promise<void> {
   for (const name of names) {
     try {
-      const system = await PEERS[name]?.(join(directory, name));
+      const system = await PEERS[name]?.(join(directory, name), roundTripMs);
       if (system !== undefined) systems.set(name, system);
     } catch (error) {
       console.log(`${name} is not measured: ${(error as Error).message.trim()}`);
@@ -149,6 +152,8 @@ async function main(): Promise<void> {
   const unknown = names.find(name => PEERS[name] === undefined);
   if (unknown !== undefined)
     throw new Error(`unknown peer "${unknown}": there are ${Object.keys(PEERS).join(", ")}`);
+  if (roundTripMs > 0 && names.some(name => name !== "etcd"))
+    throw new Error("--round-trip-ms needs --peers=etcd or --alone");
   const about = measured(commandOf("load"), rounds);
   const directory = workFolder();
   const systems = new Map<string, System>();

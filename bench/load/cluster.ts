@@ -12,6 +12,7 @@ import {
   stopProcess,
   until,
 } from "../processes.js";
+import { advertisedUrls } from "./distance.js";
 
 /** As the installed package runs it: in one file, which starts sooner than the compiled modules. */
 export const PROGRAM = fileURLToPath(new URL("../../cjs/node.cjs", import.meta.url));
@@ -35,12 +36,15 @@ export async function planHoldfast(
   more: readonly string[] = [],
   program = PROGRAM,
   count = 3,
+  roundTripMs = 0,
 ): Promise<readonly HoldfastNode[]> {
   const ports = await freePorts(2 * count);
   const indexes = Array.from({ length: count }, (_, i) => i);
   const url = (at: number) => `${scheme}://127.0.0.1:${ports[at]}`;
-  const initial = indexes.map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
   mkdirSync(directory, { recursive: true });
+  const listened = indexes.map(i => url(2 * i + 1));
+  const peerUrls = await advertisedUrls(listened, roundTripMs, directory);
+  const initial = peerUrls.map((peerUrl, i) => `n${i + 1}=${peerUrl}`).join(",");
   return indexes.map(i => {
     const name = `n${i + 1}`;
     const flags = [
@@ -48,6 +52,7 @@ export async function planHoldfast(
       `--data-dir=${join(directory, name)}`,
       `--listen-client-urls=${url(2 * i)}`,
       `--listen-peer-urls=${url(2 * i + 1)}`,
+      `--initial-advertise-peer-urls=${peerUrls[i]}`,
       `--initial-cluster=${initial}`,
       "--log-level=warn",
       ...more,
@@ -80,8 +85,12 @@ export async function leaderAmong(nodes: readonly PlannedNode[]): Promise<number
 }
 
 /** Data and logs are below `directory`, which the caller removes. `program`: of another build. */
-export async function startHoldfast(directory: string, program?: string): Promise<Cluster> {
-  const planned = await planHoldfast(directory, "http", [], program);
+export async function startHoldfast(
+  directory: string,
+  program?: string,
+  roundTripMs = 0,
+): Promise<Cluster> {
+  const planned = await planHoldfast(directory, "http", [], program, 3, roundTripMs);
   const endpoints = planned.map(node => node.url);
   const running = planned.map(node => node.start());
   const stop = async () => {

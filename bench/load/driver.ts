@@ -38,6 +38,7 @@ const value = inTurn(
     ? ["v".repeat(Number(flags["value-bytes"]))]
     : readFileSync(flags.values, "utf8").split("\n"),
 );
+const PREFIX_KEYS = 5;
 const run = String(process.pid);
 const closers: (() => Promise<unknown>)[] = [];
 
@@ -122,6 +123,9 @@ async function operations(): Promise<Operation[]> {
         case "get":
           await client.kv.put(key, value());
           return () => client.kv.get(key);
+        case "prefix-read":
+          if (w < PREFIX_KEYS) await client.kv.put(`bench/${run}/listed/${w}`, value());
+          return () => client.call("kv.range", { prefix: `bench/${run}/listed/` });
         case "lock-cycle":
           return cycle(client, key);
         case "locked-put":

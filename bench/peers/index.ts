@@ -24,12 +24,12 @@ export interface System {
 const REDLOCK_DRIVER = fileURLToPath(new URL("./redlock/driver.js", import.meta.url));
 const LOCKS: readonly string[] = ["lock-cycle", "hand-over"];
 
-async function etcd(directory: string): Promise<System> {
+async function etcd(directory: string, roundTripMs = 0): Promise<System> {
   const driver = await buildEtcdDriver();
   const { program, version } = await buildEtcdServer();
   return {
     versions: { etcd: version },
-    cluster: await startEtcd(program, directory),
+    cluster: await startEtcd(program, directory, roundTripMs),
     driver({ workload }) {
       if (workload === "http-lock-cycle") return [process.execPath, HOLDFAST_DRIVER, "--gateway"];
       return workload === "http-put" || workload === "queue-cycle" ? null : [driver];
@@ -59,8 +59,11 @@ async function redlock(directory: string): Promise<System> {
   };
 }
 
-/** By the name that `--peers` takes, and the results have. Data and logs go into `directory`. */
-export const PEERS: Readonly<Record<string, (directory: string) => Promise<System>>> = {
+/** Data and logs go into `directory`. Only etcd supports a round trip between its nodes. */
+type Start = (directory: string, roundTripMs?: number) => Promise<System>;
+
+/** By the name that `--peers` takes, and the results have. */
+export const PEERS: Readonly<Record<string, Start>> = {
   etcd,
   zookeeper: zooKeeper,
   redlock,

@@ -32,7 +32,7 @@ export const DOCUMENT_RESULTS = [
   "documents-queue-2kb",
   "documents-queue-20kb",
 ] as const;
-type ResultName = PartName | (typeof DOCUMENT_RESULTS)[number];
+type ResultName = PartName | (typeof DOCUMENT_RESULTS)[number] | "distant";
 
 export function readResult(results: string, name: ResultName): Published | null {
   const file = join(results, `${name}.json`);
@@ -96,6 +96,17 @@ function documentsSection(runs: readonly Measured[]): string[] {
   ];
 }
 
+function distantSection(run: Load): string[] {
+  return [
+    "## Nodes 40 ms apart",
+    origin([run]),
+    "A [relay](../bench/README.md#distant-nodes) adds a round trip of 40 ms between all nodes. Holdfast's " +
+      "clients move to the leader, and etcd's stay on all three nodes, except in the `etcd-` rows, which " +
+      `use etcd's Go client for both systems. Each ratio is the median and range of ${run.rounds} rounds.`,
+    [...headRow(["etcd"]), ...run.lines.map(line => row(line, ["etcd"]))].join("\n"),
+  ];
+}
+
 /** Returns the generated part of docs/PERFORMANCE.md for the files in the folder `results`. */
 export function figures(results: string): string {
   const parts = PARTS.map(({ name }) => ({ name, run: readResult(results, name) }));
@@ -109,6 +120,7 @@ export function figures(results: string): string {
     const run = readResult(results, name);
     return run === null ? [] : [{ name, run }];
   });
+  const distant = readResult(results, "distant");
   const subject = "Unless a section names its own machine, its figures";
   const head = ["Result", "Date", "Commit", "Load average before the run", "Duration"];
   const blocks = [
@@ -122,10 +134,14 @@ export function figures(results: string): string {
         ]),
     ...sections,
     ...documentsSection(documents.map(({ run }) => run)),
+    ...(distant === null ? [] : distantSection(distant as Load)),
     "## Runs and versions",
     table(
       [...head, "Other software", "Command"],
-      [...runs, ...documents].map(({ name, run }) => runRow(name, run)),
+      [
+        ...[...runs, ...documents].map(({ name, run }) => runRow(name, run)),
+        ...(distant === null ? [] : [runRow("distant", distant)]),
+      ],
     ),
   ];
   return `${blocks.join("\n\n")}\n`;

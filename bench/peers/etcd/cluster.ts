@@ -2,6 +2,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { PlannedNode } from "../../load/cluster.js";
+import { advertisedUrls } from "../../load/distance.js";
 import {
   answers,
   type Cluster,
@@ -16,12 +17,15 @@ export async function planEtcd(
   program: string,
   directory: string,
   count = 3,
+  roundTripMs = 0,
 ): Promise<PlannedNode[]> {
   const ports = await freePorts(2 * count);
   const indexes = Array.from({ length: count }, (_, i) => i);
   const url = (at: number) => `http://127.0.0.1:${ports[at]}`;
-  const initial = indexes.map(i => `n${i + 1}=${url(2 * i + 1)}`).join(",");
   mkdirSync(directory, { recursive: true });
+  const listened = indexes.map(i => url(2 * i + 1));
+  const peerUrls = await advertisedUrls(listened, roundTripMs, directory);
+  const initial = peerUrls.map((peerUrl, i) => `n${i + 1}=${peerUrl}`).join(",");
   return indexes.map(i => {
     const name = `n${i + 1}`;
     const flags = [
@@ -30,7 +34,7 @@ export async function planEtcd(
       `--listen-client-urls=${url(2 * i)}`,
       `--advertise-client-urls=${url(2 * i)}`,
       `--listen-peer-urls=${url(2 * i + 1)}`,
-      `--initial-advertise-peer-urls=${url(2 * i + 1)}`,
+      `--initial-advertise-peer-urls=${peerUrls[i]}`,
       `--initial-cluster=${initial}`,
       "--log-level=error",
       // etcd keeps every revision, so documents would fill the default of 2 GiB within a run.
@@ -41,8 +45,12 @@ export async function planEtcd(
   });
 }
 
-export async function startEtcd(program: string, directory: string): Promise<Cluster> {
-  const planned = await planEtcd(program, directory);
+export async function startEtcd(
+  program: string,
+  directory: string,
+  roundTripMs = 0,
+): Promise<Cluster> {
+  const planned = await planEtcd(program, directory, 3, roundTripMs);
   const nodes = planned.map(node => node.start());
   const stop = async () => {
     await Promise.all(nodes.map(stopProcess));

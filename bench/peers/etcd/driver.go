@@ -18,7 +18,10 @@ import (
 	"holdfast/bench/peers/turns"
 )
 
-const sessionTTL = 60
+const (
+	sessionTTL = 60
+	prefixKeys = 5
+)
 
 // All that were opened: their leases end with the driver, and not while another is measured.
 var sessions []*concurrency.Session
@@ -97,6 +100,17 @@ func main() {
 			}
 			return func() error {
 				_, err := client.Get(context.Background(), key)
+				return err
+			}
+		case "prefix-read", "etcd-prefix-read":
+			prefix := fmt.Sprintf("bench/%s/listed/", turns.Run)
+			if w < prefixKeys {
+				if _, err := client.Put(context.Background(), fmt.Sprint(prefix, w), value()); err != nil {
+					log.Fatal(err)
+				}
+			}
+			return func() error {
+				_, err := client.Get(context.Background(), prefix, clientv3.WithPrefix())
 				return err
 			}
 		case "lock-cycle", "go-lock-cycle", "etcd-mutex":
