@@ -9,10 +9,11 @@ import { API_LIMITS } from "../api/limits.js";
 import { FairCalls } from "../api/overload/calls.js";
 import { decodeMsgpack, encodeMsgpack } from "../api/websocket/msgpack.js";
 import { FrameSession, type SessionContext } from "../api/websocket/session.js";
+import { DEFAULT_ELECTION_TIMING, type ElectionTiming } from "../base/election-timing.js";
 import type { Connection } from "../base/network.js";
 import type { Random } from "../base/ports.js";
 import { randomStream } from "../base/random.js";
-import { createEmbeddedLog, DEFAULT_LOG_LIMITS, type LogLimits } from "../log/index.js";
+import { createEmbeddedLog, DEFAULT_LOG_LIMITS, type LogLimits, withTiming } from "../log/index.js";
 import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import type { Coordinator } from "../replica/coordinator/index.js";
 import { createReplica, type Replica } from "../replica/index.js";
@@ -48,6 +49,9 @@ export interface NodeEnvironment {
   /** See `ReplicaOptions`. */
   readonly newestFormat?: number;
   readonly giveWayNeedsEvidence?: boolean;
+  readonly timing?: ElectionTiming;
+  /** The time that a sync takes. Other disk operations take no time. */
+  readonly syncMs?: number;
   /** Called if the node cannot continue. None of the test cluster's faults should cause this. */
   onFatal(message: string): void;
 }
@@ -70,12 +74,14 @@ export class TestNode {
   constructor(name: string, environment: NodeEnvironment) {
     this.name = name;
     this.#environment = environment;
-    const { loop } = environment;
+    const { loop, syncMs = 0 } = environment;
     this.#disk = new MemoryDisk({
       random: this.#random("disk"),
-      schedule: (_operation, complete) => {
+      schedule: ({ kind }, complete) => {
         const process = this.#instance?.process;
-        loop.defer(() => process?.enter(complete));
+        loop.after(kind === "sync" || kind === "writeAndSync" ? syncMs : 0, () =>
+          process?.enter(complete),
+        );
       },
     });
   }
@@ -109,6 +115,7 @@ export class TestNode {
       secrets: quickSecrets(this.#random(`${this.#starts}/secrets`)),
       endOfTurn: process,
       version: "testing",
+      electionTimeoutMs: this.#timing.electionTimeoutMs,
       newestFormat,
       areMembersAlike: true,
       giveWayNeedsEvidence: this.#environment.giveWayNeedsEvidence === true,
@@ -161,9 +168,13 @@ export class TestNode {
       initialCluster: names.map(name => ({ name, peerUrls: [`http://${name}:${PEER_PORT}`] })),
       token: "testing",
       forceNewCluster,
-      limits: LOG_LIMITS,
+      limits: withTiming(LOG_LIMITS, this.#timing),
       note: () => {},
     });
+  }
+
+  get #timing(): ElectionTiming {
+    return this.#environment.timing ?? DEFAULT_ELECTION_TIMING;
   }
 
   #random(concern: string): Random {
