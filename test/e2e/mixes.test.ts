@@ -34,6 +34,7 @@ test("CI's seeds cover every program, language, size and disturbance", () => {
   expect(new Set(kinds)).toEqual(new Set(DISTURBANCES));
   expect(new Set(plans.map(plan => plan.nodes))).toEqual(new Set([1, 3]));
   expect(plans.map(plan => plan.jitterMs)).toContain(50);
+  expect(plans.map(plan => plan.roundTripMs)).toContain(40);
 });
 
 describe("a random mix of programs", () => {

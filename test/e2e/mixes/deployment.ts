@@ -40,20 +40,26 @@ export class Deployment {
   }
 
   static async plan(plan: Plan, build: Build): Promise<Deployment> {
-    const cluster = await Cluster.plan(plan.nodes, [], { proxied: plan.jitterMs > 0 });
+    const { nodes, jitterMs, roundTripMs } = plan;
+    // The manual asks for ten round trips above 50 ms.
+    const flags = roundTripMs > 50 ? [`--election-timeout=${10 * roundTripMs}`] : [];
+    const cluster = await Cluster.plan(nodes, flags, { proxied: jitterMs + roundTripMs > 0 });
     return new Deployment(plan, build, cluster);
   }
 
   async start(): Promise<void> {
     const { cluster } = this;
-    const { seed, jitterMs: most, clients } = this.#plan;
+    const { seed, jitterMs: most, roundTripMs, distantNodes, clients } = this.#plan;
     const random = randomStream(seed, "delays");
+    const distant = cluster.nodes.slice(0, distantNodes);
     for (const node of cluster.nodes) {
       node.start(this.#build.server);
       this.#proxies.push(await TcpProxy.open({ targetPort: Number(new URL(node.url).port) }));
-      if (most === 0) continue;
+      if (most + roundTripMs === 0) continue;
       for (const other of cluster.others(node)) {
-        const [ms, jitterMs] = [random.below(6), random.below(most + 1)];
+        const isDistant = distant.includes(node) || distant.includes(other);
+        const ms = (most === 0 ? 0 : random.below(6)) + (isDistant ? roundTripMs / 2 : 0);
+        const jitterMs = random.below(most + 1);
         cluster.net.oneWay(node, other, { kind: "delay", ms, jitterMs });
       }
     }

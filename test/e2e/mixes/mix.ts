@@ -3,6 +3,7 @@ import { EventEmitter, once } from "node:events";
 import { randomStream, type SeededRandom } from "../../../src/base/random.js";
 import { pauseMs } from "../harness/until.js";
 import type { Build } from "./build.js";
+import { Capacity } from "./capacity.js";
 import { Deployment, request } from "./deployment.js";
 import { type Disturbance, KEYS, type Plan, PROGRAMS, pick, type Task } from "./plan.js";
 import { describeDeployment, section } from "./report.js";
@@ -14,10 +15,14 @@ import { describeDeployment, section } from "./report.js";
 const STALLED_PROBES = 150;
 const PROBE_PAUSE_MS = 200;
 const RETRY_PAUSE_MS = 100;
+const CAPACITY_PAUSE_MS = 500;
+/** The messages of a node's timeouts. The clients' own timeouts are longer than a mix. */
+const TIMED_OUT = /too many expensive|call timed out|in time|more pending reads/;
 
 class Mix {
   readonly #plan: Plan;
   readonly #deployment: Deployment;
+  readonly #capacity: Capacity;
   readonly #startedMs = performance.now();
   /** Emits the number of steps that have finished. */
   readonly #progress = new EventEmitter();
@@ -34,11 +39,12 @@ class Mix {
   constructor(plan: Plan, deployment: Deployment) {
     this.#plan = plan;
     this.#deployment = deployment;
+    this.#capacity = new Capacity(plan, deployment.cluster.nodes);
   }
 
   async run(): Promise<string> {
     try {
-      await Promise.race([this.#runRounds(), this.#watch()]);
+      await Promise.race([this.#runRounds(), this.#watch(), this.#watchQueues()]);
     } catch (error) {
       throw new Error(`${(error as Error).message}\n${await this.#report()}`);
     } finally {
@@ -103,12 +109,15 @@ class Mix {
     const event = PROGRAMS[task.program]?.awaits?.(id, key);
     const reported = event === undefined ? null : once(this.#deployment.events, event);
     this.#waiting.set(task, `${name}, running since ${this.#now()}`);
+    const beganMs = performance.now();
     const error = await worker.step(id, task.program, key, bytes);
     if (error === null) {
       this.#waiting.set(task, `${name}, waiting for the event ${event} since ${this.#now()}`);
       await reported;
     } else if (worker.state === "running") {
       this.#errors.push(`${this.#now()}: ${name}: ${error}`);
+      if (TIMED_OUT.test(error) && this.#capacity.wasSpareSince(beganMs))
+        throw new Error(`a call timed out although the cluster had capacity to spare: ${error}`);
     }
     return error === null;
   }
@@ -131,6 +140,10 @@ class Mix {
         // The node may have been killed. A cluster that stays unavailable stalls the tasks.
       }
     }
+  }
+
+  async #watchQueues(): Promise<void> {
+    for (; !this.#isOver; await pauseMs(CAPACITY_PAUSE_MS)) await this.#capacity.check();
   }
 
   #now(): string {

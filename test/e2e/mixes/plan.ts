@@ -12,7 +12,7 @@ interface Program {
   readonly languages: readonly Language[];
   /** The event that a handler in any worker must report before a step counts as finished. */
   readonly awaits?: (id: number, key: number) => string;
-  /** Whether a step waits for a timer, so that more steps would only make a run longer. */
+  /** Whether a step takes long anyway, so that more steps would only make a run longer. */
   readonly isTimed?: boolean;
 }
 
@@ -43,6 +43,7 @@ const NEWER: Programs = {
   debounce: { languages: ["typescript", "python"], awaits: item },
   reminders: { languages: ["typescript", "python"], awaits: item },
   priorities: { languages: ["typescript", "python"], awaits: item },
+  directory: { languages: ["typescript"], isTimed: true },
 };
 
 export const PROGRAMS: Programs = { ...BASIC, ...NEWER };
@@ -53,6 +54,8 @@ export const DISTURBANCES = ["reconnect", "restart", "crash", "leader-kill"] as 
 export const KEYS = 3;
 /** A write becomes expensive for the node at 16 KiB, and large for the clients at 64 KiB. */
 export const SIZES = [10, 1_000, 20_000, 20_000, 80_000, 500_000];
+/** The longest distance is rare, because it makes a seed slow. */
+const ROUND_TRIPS_MS = [0, 0, 2, 40, 40, 40, 150];
 /** Limits a program's steps in a round, so that large values do not make a seed slow. */
 const BYTES_PER_ROUND = 2_000_000;
 /** A newer program writes up to two values in a step, so the largest size would slow CI down. */
@@ -79,6 +82,10 @@ export interface Plan {
   readonly nodes: number;
   /** The upper bound for the random delay on each link between two nodes. */
   readonly jitterMs: number;
+  /** The round trip between two sites, in addition to the random delay. */
+  readonly roundTripMs: number;
+  /** The number of nodes that have a site of their own. The other nodes share one. */
+  readonly distantNodes: number;
   readonly clients: readonly Language[];
   readonly tasks: readonly Task[];
   readonly rounds: readonly (readonly Disturbance[])[];
@@ -126,13 +133,18 @@ export function planOf(seed: number, onlyBasic = false): Plan {
   // These tasks are generated last, so that the rest of the plan is the same without them.
   for (const task of onlyBasic ? [] : tasksOf(random, clients, NEWER))
     tasks.push({ ...task, maxBytes: Math.min(task.maxBytes, MAX_NEWER_BYTES) });
-  return { seed, nodes, jitterMs, clients, tasks, rounds };
+  const sites = randomStream(seed, "sites");
+  const roundTripMs = nodes === 1 ? 0 : pick(sites, ROUND_TRIPS_MS);
+  const distantNodes = pick(sites, [1, nodes]);
+  return { seed, nodes, jitterMs, roundTripMs, distantNodes, clients, tasks, rounds };
 }
 
-export function describePlan({ nodes, jitterMs, clients, tasks }: Plan): string {
+export function describePlan(plan: Plan): string {
+  const { nodes, jitterMs, roundTripMs, distantNodes, clients, tasks } = plan;
+  const network = `${distantNodes} of them ${roundTripMs} ms away; jitter: ${jitterMs} ms`;
   const programs = Object.keys(PROGRAMS).flatMap(name => {
     const own = tasks.filter(task => task.program === name);
     return own[0] === undefined ? [] : [`${own.length} ${name} (${own[0].maxBytes} B)`];
   });
-  return `nodes: ${nodes}; jitter: ${jitterMs} ms; ${clients.join(", ")}; ${programs.join(", ")}`;
+  return `nodes: ${nodes}, ${network}; ${clients.join(", ")}; ${programs.join(", ")}`;
 }

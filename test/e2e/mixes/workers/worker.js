@@ -78,6 +78,15 @@ const STEPS = {
     await queue.configureTenants({ label: "tenant", maxClaimed: 1 });
     await queue.push(value, { labels: { tenant, urgency: ["high", "low"][id % 3] ?? "normal" } });
   },
+  /** A fleet starts: each instance registers, and looks up the others. */
+  async directory(key) {
+    const prefix = `services/${key}/`;
+    await hf.call("kv.range", { prefix, consistency: "serializable" });
+    await Promise.all([
+      ...Array.from({ length: 30 }, () => hf.call("kv.range", { prefix, keysOnly: true })),
+      ...Array.from({ length: 4 }, (_, n) => hf.kv.put(`${prefix}${n}`, "x".repeat(17_000))),
+    ]);
+  },
   job: (_, value) => hf.kv.put("doc/draft", value),
   partitions: (key, value) => hf.kv.put(`inbox/${key}`, value),
   async watch(key, value) {
