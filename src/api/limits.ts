@@ -21,20 +21,15 @@ export const API_LIMITS = {
   maxWatchBacklogBytes: 8 * MIB,
   /** The maximum total size of the incomplete and queued requests on one connection. */
   maxBufferedRequestBytes: 64 * MIB,
-  /**
-   * The upper bound of the slots for expensive writes, and separately for expensive reads. The
-   * bound is high because a running call may spend most of its time waiting for a distant leader.
-   */
+  /** The largest window for heavy writes, such as range deletes. */
   maxRunningCalls: 100,
-  /** The maximum total size of the calls in those slots. A single call may be larger. */
+  /** The largest window for the values of expensive writes. A single write may be larger. */
   maxRunningCallBytes: 16 * MIB,
   /**
-   * The maximum total size of the queued calls. Above the limit, the client with the most queued
+   * The maximum total size of the queued writes. Above the limit, the client with the most queued
    * data has its newest call rejected.
    */
   maxQueuedCallBytes: 64 * MIB,
-  /** How long a read may stay queued. This matches the usual client timeout. */
-  maxQueuedReadMs: 30_000,
   /**
    * How long a write may stay queued. This is shorter than the usual client timeout, so that the
    * client is still waiting for the response and learns that nothing was written.

@@ -49,6 +49,15 @@ export class LinkedList<T> {
     return true;
   }
 
+  /** Removes and returns the values that match. */
+  removeIf(matches: (value: T) => boolean): T[] {
+    const links: Link<T>[] = [];
+    for (let link = this.#first; link !== null; link = link.after)
+      if (matches(link.value)) links.push(link);
+    for (const link of links) this.remove(link);
+    return links.map(({ value }) => value);
+  }
+
   /** Returns a copy of the values, so that the caller can change the list while iterating. */
   all(): T[] {
     const all: T[] = [];

@@ -413,6 +413,7 @@ export class RunningLog {
       bytesSinceSnapshot: this.#snapshots.bytesSince,
       backlogAtSnapshot: this.#snapshots.backlogAtSnapshot,
       storedBytes: storage.endOffset,
+      syncMs: storage.syncMs,
       snapshotIndex: storage.snapshot?.index ?? (0 as LogIndex),
       installedSnapshots: this.#ownLag.snapshots,
       snapshotsInRow: this.#ownLag.snapshotsInRow,

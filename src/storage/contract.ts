@@ -218,6 +218,8 @@ export interface Storage {
   readonly writtenBytes: number;
   /** Grows like `writtenBytes`, and also by the unused ends of the segments. */
   readonly endOffset: number;
+  /** The shortest time in which a small batch has recently become durable, or 0 if none has. */
+  readonly syncMs: number;
   /** The number of durable batches ever written to this directory's log. Never decreases. */
   readonly batches: number;
   /** Bytes of log that have been appended but are not durable yet. They are held in memory. */

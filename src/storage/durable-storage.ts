@@ -76,6 +76,10 @@ export class DurableStorage implements Storage {
     return this.#wal?.endOffset ?? 0;
   }
 
+  get syncMs(): number {
+    return this.#wal?.syncMs.value ?? 0;
+  }
+
   get batches(): number {
     return this.#wal?.durableBatch ?? 0;
   }

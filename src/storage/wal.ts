@@ -4,9 +4,11 @@
  * and does not copy large payloads. It never reads the log, and does not decide which segments may
  * be removed.
  */
+
 import { assert } from "../base/assert.js";
 import type { DiskError } from "../base/disk.js";
 import { type LogIndex, logIndex, type NodeId, type Term } from "../base/ids.js";
+import { RecentMinimum } from "../base/recent-minimum.js";
 import type { Entry, HardState } from "../raft/message/entry.js";
 import { BatchEncoder, batchBytes, copiedBytes } from "./batch.js";
 import type { AppendRequest, StorageDone, StorageFailure } from "./contract.js";
@@ -57,6 +59,8 @@ const NO_ENTRIES: readonly Entry[] = [];
  * disk does not block the event loop.
  */
 const DISTRUSTED_BATCHES = 256;
+/** The time for a larger batch shows the disk's bandwidth rather than its latency. */
+const SMALL_BATCH_BYTES = 128 * 1024;
 
 /** An append that is not durable yet. */
 interface Pending {
@@ -96,6 +100,10 @@ export class Wal {
   #askedState: HardState;
   /** The total size of the batches written since this log was opened. */
   writtenBytes = 0;
+  /** See `Storage.syncMs`. */
+  readonly syncMs = new RecentMinimum();
+  /** When the write of the current batch began. */
+  #begunMs = 0;
   /** The number of the last durable batch, or 0 if no batch is durable yet. */
   durableBatch: number;
   /** The commit index in that batch. */
@@ -350,6 +358,7 @@ export class Wal {
     const batch = this.#gathering.splice(0, taken);
     this.#flying = batch;
     this.#encode(batch);
+    this.#begunMs = this.#directory.options.clock.monotonicMs();
     if (isIdle && this.#mayWait()) {
       this.#written(this.#writeNow());
       return;
@@ -371,9 +380,9 @@ export class Wal {
   #writeNow(): DiskError | null {
     const { limits } = this.#directory;
     const { clock } = this.#directory.options;
-    const begunMs = clock.monotonicMs();
     const error = this.#segment.file.writeAndSyncNow(this.#encoder.parts, this.#position);
-    if (clock.monotonicMs() - begunMs > limits.synchronousMs) this.#distrust = DISTRUSTED_BATCHES;
+    if (clock.monotonicMs() - this.#begunMs > limits.synchronousMs)
+      this.#distrust = DISTRUSTED_BATCHES;
     return error;
   }
 
@@ -395,6 +404,10 @@ export class Wal {
     // are now durable in the new segment.
     if (this.#isFresh()) this.#begunSegment();
     this.#position += this.#encoder.length;
+    if (this.#encoder.length <= SMALL_BATCH_BYTES) {
+      const nowMs = this.#directory.options.clock.monotonicMs();
+      this.syncMs.add(nowMs - this.#begunMs, nowMs);
+    }
     this.writtenBytes += this.#encoder.length;
     this.#directory.need.logBytes += this.#encoder.length;
     this.#previousCrc = this.#encoder.crc;

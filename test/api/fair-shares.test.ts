@@ -4,10 +4,10 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { FairCalls } from "../../src/api/overload/calls.js";
 import { costOf } from "../../src/api/overload/cost.js";
+import { FairQueue } from "../../src/base/fair-queue.js";
 import type { Connection, Outcome } from "../../src/replica/coordinator/index.js";
 import { ClientShares } from "../../src/transport/fairness/connections.js";
 import { FairInput } from "../../src/transport/fairness/input.js";
-import { FairQueue } from "../../src/transport/fairness/queue.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
 
 let nowMs = 0;
@@ -259,15 +259,15 @@ describe("expensive calls", () => {
 
   const VALUE = "x".repeat(1_000_000);
   type Ask = (thread: OneThread, calls: FairCalls, from: ClientSource, done: () => void) => void;
-  const range: Ask = ({ connection }, calls, from, done) =>
-    void calls.call(from, connection, "kv.range", { prefix: "" }, {}, done);
+  const rangeDelete: Ask = ({ connection }, calls, from, done) =>
+    void calls.call(from, connection, "kv.delete", { prefix: "" }, {}, done);
   const put =
     (value: string): Ask =>
     ({ connection }, calls, from, done) =>
       void calls.call(from, connection, "kv.put", { key: "k", value }, {}, done);
 
   test.each([
-    ["sorted reads", range],
+    ["range deletes", rangeDelete],
     ["large values", put(VALUE)],
   ])("%s of one client leave the node nearly free for all others", (_, ask) => {
     const thread = new OneThread();
@@ -287,19 +287,6 @@ describe("expensive calls", () => {
     expect(done).toBe(60);
   });
 
-  test("that are fast run in large numbers, however distant the leader is", () => {
-    const thread = new OneThread();
-    const calls = new FairCalls({ clock });
-    let done = 0;
-    for (let i = 0; i < 2_000; i++) range(thread, calls, source("a"), () => void done++);
-    let rounds = 0;
-    for (; done < 2_000; rounds++) {
-      nowMs += 150;
-      for (const answer of thread.waiting.splice(0)) answer();
-    }
-    expect(rounds).toBeLessThan(30);
-  });
-
   test("of the client with the most waiting data are refused when the memory is used up", () => {
     const thread = new OneThread();
     const calls = new FairCalls({ clock });
@@ -313,19 +300,6 @@ describe("expensive calls", () => {
     for (const { run } of timers.splice(0)) run();
     expect(new Set(refused)).toEqual(new Set(["a OVERLOADED"]));
     expect(refused.length).toBeLessThan(40);
-  });
-
-  test("wait while new connections arrive, since each connection needs an iteration", () => {
-    const thread = new OneThread();
-    const calls = new FairCalls({ clock });
-    for (let i = 0; i < 20; i++) range(thread, calls, source("a"), () => {});
-    const before = thread.waiting.length;
-    calls.connected();
-    thread.waiting.shift()?.();
-    expect(thread.waiting.length).toBe(before - 1);
-    expect(timers.map(({ atMs }) => atMs)).toEqual([30_100, 1]);
-    timers.pop()?.run();
-    expect(thread.waiting.length).toBeGreaterThan(before - 1);
   });
 
   test("that write delay later writes of their connection, but no keep-alive", () => {
@@ -350,11 +324,11 @@ describe("expensive calls", () => {
     const thread = new OneThread();
     const calls = new FairCalls({ clock });
     const gone = source("a");
-    for (let i = 0; i < 30; i++) range(thread, calls, gone, () => {});
+    for (let i = 0; i < 30; i++) rangeDelete(thread, calls, gone, () => {});
     const begun = thread.names.length;
     calls.connectionClosed(gone);
     expect(thread.names.length).toBe(begun);
-    range(thread, calls, source("b"), () => {});
+    rangeDelete(thread, calls, source("b"), () => {});
     expect(thread.names.length).toBe(begun + 1);
   });
 

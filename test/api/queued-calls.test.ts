@@ -1,4 +1,4 @@
-/** The queue for expensive calls, in front of a coordinator that responds when the test says so. */
+/** The queue for expensive writes, in front of a coordinator that responds when the test says so. */
 import {
   callClassOf,
   OPERATION_NAMES,
@@ -9,14 +9,14 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { API_LIMITS, type ApiLimits } from "../../src/api/limits.js";
 import { FairCalls } from "../../src/api/overload/calls.js";
 import type { Clock } from "../../src/base/ports.js";
-import type { Connection, Outcome } from "../../src/replica/coordinator/index.js";
+import type { CallContext, Connection, Outcome } from "../../src/replica/coordinator/index.js";
 import { Socket } from "../e2e/harness/socket.js";
 import { startNode } from "./node-under-test.js";
 
 const LARGE = "x".repeat(20_000);
 const WAITS = OPERATION_NAMES.filter(name => callClassOf(name) === "wait");
 
-/** A node with one slot. Each call has a label, whose first letter names its client. */
+/** A node with room for one large value. Each call has a label, whose first letter names its client. */
 function makeNode(limits: Partial<ApiLimits> = {}) {
   let nowMs = 0;
   const timers = new Set<{ atMs: number; run: () => void }>();
@@ -33,25 +33,27 @@ function makeNode(limits: Partial<ApiLimits> = {}) {
   const coordinator = {
     position: () => position,
     keysIn: () => Number.POSITIVE_INFINITY,
-    workingBytes: (_name: string, { limit = 0 }: { limit?: number }) => 200 * limit,
   };
   const calls = new FairCalls({
     clock,
     coordinator,
-    limits: { ...API_LIMITS, maxRunningCalls: 1, ...limits },
+    limits: { ...API_LIMITS, maxRunningCallBytes: 1, ...limits },
   });
   const started = new Map<string, (outcome: Outcome) => void>();
+  const contexts = new Map<string, CallContext>();
   const rejected: string[] = [];
   const cancelled: string[] = [];
   const connection = {
-    call: (_name: string, { key }: { key: string }, _context: object, done: () => void) => {
+    call: (_name: string, { key }: { key: string }, context: object, done: () => void) => {
       started.set(key, done);
+      contexts.set(key, context);
       return { cancel: () => cancelled.push(key) };
     },
   } as unknown as Connection;
-  const sourceOf = (label: string) => ({ address: label.charAt(0), connection });
-  const send = (key: string, name: OperationName, params = {}) =>
-    calls.call(sourceOf(key), connection, name, { key, ...params } as never, {}, outcome => {
+  const sources = new Map([..."abc"].map(address => [address, { address, connection: {} }]));
+  const sourceOf = (label: string) => sources.get(label.charAt(0))!;
+  const send = (key: string, name: OperationName, params = {}, context = {}) =>
+    calls.call(sourceOf(key), connection, name, { key, ...params } as never, context, outcome => {
       if (!outcome.ok) rejected.push(`${key} ${outcome.failure.code}`);
     });
   const block = (ms: number): void => {
@@ -61,8 +63,7 @@ function makeNode(limits: Partial<ApiLimits> = {}) {
     calls,
     timers,
     position,
-    fail: (key: string, code: "UNAVAILABLE" | "CANCELLED") =>
-      started.get(key)?.({ ok: false, failure: { code, message: "" } }),
+    contexts,
     rejected,
     cancelled,
     send,
@@ -85,43 +86,8 @@ test("no operation that can wait or stream is ever expensive", () => {
   expect(new Set(lasting.map(({ cost }) => cost))).toEqual(new Set(["cheap"]));
 });
 
-describe("while the adaptive limit is three", () => {
-  const put = { put: { key: "k", value: LARGE } };
-  const items = [{ value: LARGE }, ...Array.from({ length: 100 }, () => ({ value: "" }))];
-
-  test.each([
-    [26, "puts of 20 KB", "kv.put", { value: LARGE }],
-    [26, "pushes of 20 KB", "queue.push", { value: LARGE }],
-    [26, "transactions with such a put", "kv.txn", { success: [put] }],
-    [3, "puts of 200 KB", "kv.put", { value: LARGE.repeat(10) }],
-    [3, "pushes of many items", "queue.push", { items }],
-    [3, "transactions with many items", "kv.txn", { success: [{ push: { items } }] }],
-    [
-      3,
-      "transactions that delete a range",
-      "kv.txn",
-      { success: [put, { delete: { prefix: "" } }] },
-    ],
-  ] as const)("%i %s run at once", (running, _what, name, params) => {
-    expect(runningAfter(20, name, params)).toBe(running);
-  });
-
-  test("a slow cluster runs only the bytes that it commits in 50 ms", () => {
-    expect(runningAfter(3, "kv.put", { value: LARGE })).toBe(7);
-  });
-
-  /** Counts the calls that start after the node has committed `megabytes` in the last second. */
-  function runningAfter(megabytes: number, name: OperationName, params: object): number {
-    const node = makeNode({ maxRunningCalls: 100 });
-    node.send("earlier", "kv.put", { value: LARGE.repeat(50 * megabytes) });
-    node.respond("earlier");
-    for (let n = 0; n < 40; n++) node.send(`a${n}`, name, params);
-    return node.started().split(" ").length - 1;
-  }
-});
-
 describe("a write that is queued only for its order", () => {
-  test.each([...WAITS, "kv.put" as const])("takes no slot as %s", name => {
+  test.each([...WAITS, "kv.put" as const])("needs no window as %s", name => {
     const node = makeNode();
     node.sendLarge("a1", "a2");
     node.send("a3", name);
@@ -131,7 +97,7 @@ describe("a write that is queued only for its order", () => {
     expect(node.started()).toBe("a1 a2 a3 b1");
   });
 
-  test("starts with its predecessor, without a free slot or a turn of its own", () => {
+  test("starts with its predecessor, without room in a window or a turn of its own", () => {
     const node = makeNode();
     node.sendLarge("b1", "a1", "b2");
     node.send("a2", "kv.put");
@@ -180,25 +146,21 @@ describe("a write that is queued only for its order", () => {
 });
 
 describe("a queued call", () => {
-  test.each([
-    ["write", "kv.put", 8_000],
-    ["read", "kv.range", 30_000],
-  ] as const)("expires as a %s although no slot becomes free", (kind, name, limitMs) => {
+  test("expires although no running write finishes", () => {
     const node = makeNode();
-    const send = (key: string) => node.send(key, name, { value: LARGE, prefix: "" });
-    send("a1");
-    send("a2");
+    const limitMs = 8_000;
+    node.sendLarge("a1", "a2");
     node.advance(1_000);
-    send("b1");
+    node.sendLarge("b1");
     node.advance(limitMs - 1_001);
     expect(node.rejected).toEqual([]);
-    expect(node.calls.oldestWaitMs).toEqual({ read: 0, write: 0, [kind]: limitMs - 1 });
+    expect(node.calls.oldestWaitMs).toEqual({ read: 0, write: limitMs - 1 });
     node.advance(101);
     expect(node.rejected).toEqual(["a2 OVERLOADED"]);
-    expect(node.calls.oldestWaitMs[kind]).toBe(limitMs - 900);
+    expect(node.calls.oldestWaitMs.write).toBe(limitMs - 900);
     node.advance(1_000);
     expect(node.rejected).toEqual(["a2 OVERLOADED", "b1 OVERLOADED"]);
-    expect([node.started(), node.calls.oldestWaitMs[kind]]).toEqual(["a1", 0]);
+    expect([node.started(), node.calls.oldestWaitMs.write]).toEqual(["a1", 0]);
   });
 
   test("does not start after its time limit, even if the timer is late", () => {
@@ -223,7 +185,7 @@ describe("a queued call", () => {
   });
 
   test("shows its age in the metrics, while the node stays healthy", async () => {
-    const node = await startNode({ limits: { ...API_LIMITS, maxRunningCalls: 1 } });
+    const node = await startNode({ limits: { ...API_LIMITS, maxRunningCallBytes: 1 } });
     onTestFinished(() => node.stop());
     node.coordinator.scripts["kv.put"] = () => {};
     const age = async (kind: string): Promise<number> => {
@@ -244,57 +206,46 @@ describe("a queued call", () => {
   });
 });
 
-test("only a few long pages of locks are in memory, however high the adaptive limit is", () => {
-  const node = makeNode({ maxRunningCalls: 100 });
-  for (let n = 0; n < 100; n++) {
-    node.send("a", "lock.list");
-    node.respond("a");
-  }
-  for (let n = 0; n < 100; n++) node.send(`b${n}`, "lock.list", { limit: 10_000 });
-  expect(node.started()).toBe("a b0 b1 b2 b3 b4 b5 b6 b7");
-  node.advance(0);
-  for (let n = 0; n < 92; n++) node.respond(`b${n}`);
-  expect(node.started()).toMatch(/b99$/);
-  expect(node.rejected).toEqual([]);
+test("a write that expires without a leader reports the outage", () => {
+  const node = makeNode();
+  node.sendLarge("a1", "a2");
+  node.position.hasLeader = false;
+  node.advance(8_101);
+  expect(node.rejected).toEqual(["a2 UNAVAILABLE"]);
 });
 
-describe("without a leader, a queued listing", () => {
-  const LARGE = { limit: 10_000 };
-  function withRunningListing() {
-    const node = makeNode({ maxRunningCallBytes: 1_000_000 });
-    node.position.hasLeader = false;
-    node.send("a", "lock.list", LARGE);
-    return node;
-  }
+test("a disconnect lets the writes behind the client's large write start", () => {
+  const node = makeNode({ maxRunningCallBytes: 2 * LARGE.length });
+  node.sendLarge("a1");
+  node.send("b1", "kv.put", { value: LARGE.repeat(2) });
+  node.sendLarge("c1");
+  node.calls.disconnected(node.sourceOf("b"));
+  expect([node.started(), node.rejected]).toEqual(["a1 c1", ["b1 OVERLOADED"]]);
+});
 
-  test("fails with the running one, and makes room for other reads", () => {
-    const node = withRunningListing();
-    const keys = Array.from({ length: 5_000 }, (_, n) => `b${n}`);
-    for (const key of keys) node.send(key, "lock.list", LARGE);
-    node.send("b-other", "lock.list");
-    node.fail("a", "UNAVAILABLE");
-    for (const _ of keys) node.advance(0);
-    expect(node.rejected).toEqual(["a", ...keys].map(key => `${key} UNAVAILABLE`));
-    expect(node.started()).toBe("a b-other");
+test("a closed connection leaves the window, although its writes never respond", () => {
+  const node = makeNode();
+  node.sendLarge("a1", "b1");
+  node.calls.connectionClosed(node.sourceOf("a"));
+  expect(node.started()).toBe("a1 b1");
+});
+
+describe("a transaction that only reads", () => {
+  const sorted = { success: [{ range: { prefix: "", sortBy: "modRevision" } }] };
+
+  test("waits for its connection's earlier writes, and then needs no window", () => {
+    const node = makeNode({ maxRunningCalls: 1 });
+    node.sendLarge("b1", "a1");
+    for (const key of ["a2", "a3"]) node.send(key, "kv.txn", sorted);
+    expect(node.started()).toBe("b1");
+    node.respond("b1");
+    expect(node.started()).toBe("b1 a1 a2 a3");
+    expect(node.contexts.get("a2")?.source?.address).toBe("a");
   });
 
-  test.each([
-    ["it is small", { limit: 500 }, "UNAVAILABLE", false],
-    ["it is serializable", { ...LARGE, consistency: "serializable" }, "UNAVAILABLE", false],
-    ["the running one was cancelled", LARGE, "CANCELLED", false],
-    ["a leader has been elected", LARGE, "UNAVAILABLE", true],
-  ] as const)("runs if %s", (_, params, code, hasLeader) => {
-    const node = withRunningListing();
-    node.send("b", "lock.list", params);
-    node.position.hasLeader = hasLeader;
-    node.fail("a", code);
-    expect(node.started()).toBe("a b");
-  });
-
-  test("runs if it arrived after the failure", () => {
-    const node = withRunningListing();
-    node.fail("a", "UNAVAILABLE");
-    node.send("b", "lock.list", LARGE);
-    expect(node.started()).toBe("a b");
+  test("is a heavy write if its Idempotency-Key sends it through the log", () => {
+    const node = makeNode({ maxRunningCalls: 1 });
+    for (const key of ["a1", "a2"]) node.send(key, "kv.txn", sorted, { idempotencyKey: key });
+    expect(node.started()).toBe("a1");
   });
 });

@@ -1,8 +1,8 @@
 /**
- * The product's limiter, with a check that a call that waits for other clients holds no slot.
+ * The product's write queue, with a check that a call that waits for other clients is in no window.
  * Queued calls expire and workloads tolerate timeouts, so the liveness phase can miss such a stall.
  *
- * The check sees only what enters and leaves the limiter. It holds under all faults, because it
+ * The check sees only what enters and leaves the queue. It holds under all faults, because it
  * measures no time: while a write is queued, the node must be running an expensive call that
  * finishes without the help of any client.
  */
@@ -20,13 +20,13 @@ import type { Source } from "../../src/transport/fairness/source.js";
 import { sometimes } from "./coverage.js";
 
 export class CheckedCalls extends FairCalls {
-  /** The calls that may rightly have a slot. */
+  /** The calls that may rightly be in a window. */
   readonly #running = new Set<{ readonly source: Source }>();
 
-  /** Whether a write is queued although every slot should be free. Valid between two events. */
+  /** Whether a write is queued although the windows should be empty. Valid between two events. */
   get isStalled(): boolean {
     if (this.oldestWaitMs.write === 0) return false;
-    sometimes("a write waited for a slot");
+    sometimes("a write waited for its window");
     return this.#running.size === 0;
   }
 
@@ -38,8 +38,8 @@ export class CheckedCalls extends FairCalls {
     context: CallContext,
     done: (outcome: Outcome<Name>) => void,
   ): Call {
-    const mayTakeSlot = callClassOf(name) === "prompt" && costOf(name, params as Params) !== null;
-    const target = mayTakeSlot ? this.#observed(source, connection) : connection;
+    const mayEnter = callClassOf(name) === "prompt" && costOf(name, params as Params) !== null;
+    const target = mayEnter ? this.#observed(source, connection) : connection;
     return super.call(source, target, name, params, context, done);
   }
 
@@ -58,7 +58,7 @@ export class CheckedCalls extends FairCalls {
         done(outcome);
       });
     };
-    // The limiter uses no other member.
+    // `FairCalls` uses no other member.
     return { call } as Connection;
   }
 }

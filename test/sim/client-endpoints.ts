@@ -51,7 +51,7 @@ export interface PlainCall {
 /** A client with this token may do everything, in a cluster that has users. */
 export const ADMIN_TOKEN = "admin";
 
-/** Creates what all endpoints of one node process share, including its only limiter. */
+/** Creates what all endpoints of one node process share, including its only write queue. */
 export function sessionContext(
   loop: Clock & EndOfTurn,
   coordinator: Coordinator,
@@ -132,7 +132,7 @@ export class ClientEndpoints {
 
   /**
    * Serves one call as src/api/http/unary-calls.ts does. A call that may wait has its own
-   * coordinator connection, and any other call passes through the limiter.
+   * coordinator connection, and any other call passes through `FairCalls`.
    */
   serveCall(connection: Connection, hasUsers: boolean): void {
     const { coordinator } = this.#context;

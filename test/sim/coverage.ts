@@ -28,7 +28,7 @@ export const RARE = {
   "a cluster of one": "the only voter serves, crashes and restarts without any peer",
   "a voter stayed faulty": "all work must finish without that voter",
   "minority alone": "a single node runs, without a quorum",
-  "a write waited for a slot": "the limiter queues an expensive write",
+  "a write waited for its window": "a node queues an expensive write",
   "a connection had too many calls": "a session rejects a call at its limit on open calls",
   "lease expired": "a lease was not kept alive",
   "waiter granted by an expiry": "a dead holder's lease ends and the next request is granted",

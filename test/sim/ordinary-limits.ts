@@ -26,6 +26,7 @@ const REPLICA: Partial<Drawn & ReplicaLimits> = plain(
   "maxLeasesPerBatch",
   "proposalTimeoutMs",
   "readTimeoutMs",
+  "maxQueuedReadMs",
 );
 
 export const ORDINARY: Partial<Drawn> = { ...STATE, ...RAFT, ...PEER, ...REPLICA, ...PLAIN_API };

@@ -5,7 +5,7 @@
 import { API_LIMITS, type ApiLimits } from "../../src/api/limits.js";
 import type { SeededRandom } from "../../src/base/random.js";
 import { DEFAULT_LOG_LIMITS, type LogLimits } from "../../src/log/index.js";
-import type { ReplicaLimits } from "../../src/replica/kernel/limits.js";
+import { REPLICA_LIMITS, type ReplicaLimits } from "../../src/replica/kernel/limits.js";
 import { STATE_LIMITS, type StateLimits } from "../../src/state/index.js";
 import { type Drawn, type DrawnApi, type DrawnNode, PLAIN, PLAIN_API } from "./defaults.js";
 import { FINGERPRINT_LIMITS } from "./fingerprints.js";
@@ -102,7 +102,8 @@ export function drawApi(random: SeededRandom): DrawnApi {
 
 function apiLimitsOf(drawn: DrawnApi): ApiLimits {
   const names = Object.keys(PLAIN_API) as (keyof DrawnApi)[];
-  return { ...API_LIMITS, ...Object.fromEntries(names.map(name => [name, drawn[name]])) };
+  const limits = { ...API_LIMITS, ...Object.fromEntries(names.map(name => [name, drawn[name]])) };
+  return drawn.maxRunningCalls === 1 ? { ...limits, maxRunningCallBytes: 1 } : limits;
 }
 
 export function settingsOf(drawn: Drawn): Settings {
@@ -190,6 +191,8 @@ export function nodeLimitsOf(drawn: Drawn): NodeLimits {
       maxLeasesPerBatch,
       proposalTimeoutMs,
       readTimeoutMs,
+      maxQueuedReadMs: drawn.maxQueuedReadMs,
+      minReadBytes: Math.floor(REPLICA_LIMITS.maxRunningReadBytes / drawn.maxRunningCalls),
       watchSliceEvents,
       // Equally small, so that live events wait for later iterations, too.
       watchTurnEvents: watchSliceEvents,

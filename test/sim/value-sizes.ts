@@ -7,7 +7,7 @@ import { LIMITS } from "holdfast-protocol";
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 
 const KIB = 1024;
-/** A larger write needs a slot of the limiter (api/overload/cost.ts). */
+/** A larger write is expensive (api/overload/cost.ts). */
 export const EXPENSIVE_BYTES = 16 * KIB;
 
 /** The sizes at which a node or the client treats a value differently, with their weights. */

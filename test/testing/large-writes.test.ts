@@ -1,4 +1,4 @@
-/** The clients of a test node share its limiter for expensive calls, as on a real node. */
+/** The clients of a test node share its queue for expensive writes, as on a real node. */
 import { expect, test } from "vitest";
 import { begin } from "./begin.js";
 
@@ -19,7 +19,7 @@ test("a holder finishes while another client waits behind its own large pushes",
   expect(await Promise.all(waiters)).toEqual(times(8, () => "ran"));
 });
 
-test("large writes of different clients wait for the same slots", async () => {
+test("large writes of different clients share one window", async () => {
   const t = await begin({ nodes: 1 });
   const [small, ...large] = [t.connect(), ...times(5, () => t.connect())];
   for (const client of [small, ...large]) await client.kv.put("connected", "");

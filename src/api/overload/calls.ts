@@ -1,13 +1,14 @@
 /**
- * Passes calls to the coordinator. Cheap calls run immediately. Expensive calls are
- * scheduled fairly among clients, so that an expensive call mainly delays the client that sent it.
+ * Passes calls to the coordinator. Cheap calls run immediately. Expensive writes are queued here
+ * while their windows are full. Expensive reads only get their source, because the replica queues
+ * them after their barrier. See docs/internals/expensive-requests.md.
  *
  * The writes of a connection must reach the log in the order in which they were sent, so later
- * writes wait behind a queued write. Keep-alives and cheap reads do not wait. The exception is a
+ * writes wait behind a queued write. Keep-alives and reads do not wait. The exception is a
  * read-only transaction, which waits because it must see the writes that were sent before it.
  *
- * Only expensive calls take a slot. Every operation that can wait for another client is cheap, so a
- * waiter never has a slot that the holder needs.
+ * Only expensive writes count towards a window. Every operation that can wait for another client
+ * is cheap, so a waiter never has room that the holder needs.
  */
 import { OPERATION_TABLE, type OperationName, type ParamsOf } from "holdfast-protocol";
 import type { Clock } from "../../base/ports.js";
@@ -18,18 +19,23 @@ import type {
   Coordinator,
   Failure,
   Outcome,
+  ReadSource,
 } from "../../replica/coordinator/index.js";
-import type { ClientSource, Source } from "../../transport/fairness/source.js";
+import type { Source } from "../../transport/fairness/source.js";
 import type { Params } from "../calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "../limits.js";
 import { costOf, type KeysIn } from "./cost.js";
-import { LeaderlessListings } from "./leaderless-listings.js";
-import { CallLimiter, type Ending } from "./limiter.js";
+import { type Ending, WriteQueue } from "./write-queue.js";
 
-const overloaded = (what: string): Failure => ({
+const OVERLOADED: Failure = {
   code: "OVERLOADED",
-  message: `too many expensive ${what} from this client are queued; send fewer at a time`,
-});
+  message: "too many expensive writes from this client are queued; send fewer at a time",
+};
+
+const LEADERLESS: Failure = {
+  code: "UNAVAILABLE",
+  message: "no leader is known; nothing was done, so retry on this or another node",
+};
 
 /** A call that may not have started yet. */
 class DeferredCall implements Call {
@@ -51,47 +57,34 @@ const isOrdered = (name: OperationName): boolean => OPERATION_TABLE[name].retry 
 
 interface FairCallsOptions {
   readonly clock: Clock;
-  /** If absent, every range is assumed to be large, and no call keeps memory. */
-  readonly coordinator?: Pick<Coordinator, "keysIn" | "workingBytes" | "position">;
+  /** If absent, every range is assumed to be large, and the cluster has no distance. */
+  readonly coordinator?: Pick<
+    Coordinator,
+    "keysIn" | "position" | "commitDistanceMs" | "expensiveReads"
+  >;
   readonly limits?: ApiLimits;
 }
 
 export class FairCalls {
-  readonly #reads: CallLimiter;
-  readonly #writes: CallLimiter;
+  readonly #writes: WriteQueue;
   readonly #coordinator: FairCallsOptions["coordinator"];
   readonly #keysIn: KeysIn | undefined;
-  readonly #leaderless: LeaderlessListings;
 
   constructor({ clock, coordinator, limits = API_LIMITS }: FairCallsOptions) {
     this.#coordinator = coordinator;
     this.#keysIn = coordinator && (range => coordinator.keysIn(range));
-    const hasLeader = (): boolean => coordinator?.position().hasLeader ?? true;
-    this.#leaderless = new LeaderlessListings(clock, limits, hasLeader);
-    this.#reads = new CallLimiter({
-      clock,
-      firstRunning: 4,
-      limits,
-      waitLimit: "maxQueuedReadMs",
-      blocksThread: true,
-    });
-    this.#writes = new CallLimiter({
-      clock,
-      firstRunning: 2,
-      limits,
-      waitLimit: "maxQueuedWriteMs",
-      blocksThread: false,
-    });
+    this.#writes = new WriteQueue(clock, limits, () => coordinator?.commitDistanceMs?.() ?? 0);
   }
 
   /** How long the oldest call in each queue has waited, or 0 for an empty queue. */
   get oldestWaitMs(): { readonly read: number; readonly write: number } {
-    return { read: this.#reads.oldestWaitMs, write: this.#writes.oldestWaitMs };
+    const read = this.#coordinator?.expensiveReads?.oldestWaitMs() ?? 0;
+    return { read, write: this.#writes.oldestWaitMs };
   }
 
   /** Like `connection.call`, but schedules expensive calls fairly. */
   call<Name extends OperationName>(
-    source: Source & Partial<Pick<ClientSource, "account">>,
+    source: ReadSource,
     connection: Connection,
     name: Name,
     params: ParamsOf<Name>,
@@ -104,86 +97,60 @@ export class FairCalls {
       return connection.call(name, params, { ...context, account }, done);
     const isBehind = isOrdered(name) && this.#writes.has(source);
     const cost = costOf(name, params as Params, this.#keysIn);
-    if (cost === null && !isBehind) return connection.call(name, params, context, done);
-    const isRead = cost?.isRead === true && !isBehind;
+    // A read-only transaction with an Idempotency-Key goes through the log.
+    const isRead = cost?.isRead && !(name === "kv.txn" && context.idempotencyKey !== undefined);
+    const isExpensiveWrite = cost !== null && !isRead;
+    const own = isRead ? Object.assign({ source }, context) : context;
+    if (!isExpensiveWrite && !isBehind) return connection.call(name, params, own, done);
     const deferred = new DeferredCall();
-    const workingBytes = this.#coordinator?.workingBytes(name, params) ?? 0;
-    const target = this.#leaderless.guard(connection, params, workingBytes);
-    (isRead ? this.#reads : this.#writes).run({
+    this.#writes.run({
       source,
       bytes: cost?.bytes ?? 0,
-      isOnlyLarge: cost?.isOnlyLarge === true,
-      workingBytes,
-      takesSlot: cost !== null,
+      isHeavy: isExpensiveWrite && cost.isOnlyLarge !== true,
       start: over => {
-        const call = target.call(name, params, context, outcome => {
-          over(endingOf(outcome));
+        // The outcome does not show whether a failed write was replicated.
+        const receipt = { isApplied: false };
+        const call = connection.call(name, params, Object.assign({ receipt }, own), outcome => {
+          over(receipt.isApplied ? "applied" : endingOf(outcome));
           done(outcome);
         });
         deferred.begun(call);
       },
-      refuse: () => done({ ok: false, failure: overloaded(isRead ? "reads" : "writes") }),
+      reject: () => {
+        const isLeaderless = this.#coordinator?.position().hasLeader === false;
+        done({ ok: false, failure: isLeaderless ? LEADERLESS : OVERLOADED });
+      },
     });
     return deferred;
   }
 
-  /**
-   * Schedules an expensive read that is not an operation. `start` must call `over` when the read
-   * has finished.
-   */
-  read(
-    source: Source,
-    {
-      start,
-      refuse,
-    }: {
-      readonly start: (over: () => void) => void;
-      readonly refuse: (failure: Failure) => void;
-    },
-  ): void {
-    this.#reads.run({
-      source,
-      bytes: 0,
-      takesSlot: true,
-      start: over => start(() => over("done")),
-      refuse: () => refuse(overloaded("reads")),
-    });
-  }
-
-  /**
-   * Records that a client has connected, which suggests that more connections are waiting to be
-   * accepted.
-   */
+  /** Records that a client has connected, which suggests that more connections are waiting. */
   connected(): void {
-    this.#reads.connected();
+    this.#coordinator?.expensiveReads?.connected();
   }
 
   /** Rejects the queued calls of a client that has disconnected. */
   disconnected(source: Source): void {
-    this.#reads.rejectWaiting(source);
+    this.#coordinator?.expensiveReads?.disconnected(source);
     this.#writes.rejectWaiting(source);
   }
 
   /**
-   * Like `disconnected`, but also stops tracking running calls, because a closed coordinator
+   * Like `disconnected`, but also stops tracking running writes, because a closed coordinator
    * connection never completes them.
    */
   connectionClosed(source: Source): void {
     this.disconnected(source);
-    this.#reads.forgetRunning(source);
     this.#writes.forgetRunning(source);
   }
 
-  /** Discards all queued calls. */
+  /** Discards all queued writes. */
   stop(): void {
-    this.#reads.stop();
     this.#writes.stop();
   }
 }
 
-/**
- * Classifies an outcome for the limiter. A write with an unknown outcome counts as `done` rather
- * than `failed`. Such a write ran until it timed out, so its duration reflects the load.
- */
-const endingOf = (outcome: Outcome): Ending =>
-  outcome.ok || outcome.failure.code === "OUTCOME_UNKNOWN" ? "done" : "failed";
+function endingOf(outcome: Outcome): Ending {
+  if (outcome.ok) return "applied";
+  return outcome.failure.code === "OUTCOME_UNKNOWN" ? "timedOut" : "rejected";
+}

@@ -53,26 +53,10 @@ export class KeyspaceHashes {
       // The call has already finished, so no client sees this error. The error only serves to stop
       // the loop.
       if (call.isOver) throw ERRORS.stopped();
-      const part = await settled<Uint8Array | null>(done => this.#next(copy, call, done));
+      const part = await settled<Uint8Array | null>(done => copy.next(done));
       if (part === null) return { hash, copy };
       hash = crc32(part, hash);
     }
-  }
-
-  /** Reads the next slice, scheduled as an expensive read of this client. */
-  #next(
-    copy: KeyspaceCopy,
-    { source }: RpcCall,
-    done: (part: Uint8Array | Failure | null) => void,
-  ): void {
-    this.#backend.context.calls.read(source, {
-      start: over =>
-        copy.next(part => {
-          over();
-          done(part);
-        }),
-      refuse: done,
-    });
   }
 }
 

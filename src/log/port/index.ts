@@ -251,6 +251,8 @@ export interface LogStatus {
   readonly backlogAtSnapshot?: number;
   /** Grows by the disk space that new entries take. Only differences are meaningful. */
   readonly storedBytes?: number;
+  /** The time that this node's disk needs for a small write while it is idle. */
+  readonly syncMs?: number;
   readonly snapshotIndex: LogIndex;
   /** The number of snapshots that this process has received from a leader and installed. */
   readonly installedSnapshots?: number;

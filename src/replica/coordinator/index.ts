@@ -17,6 +17,7 @@ import type {
   ResultOf,
 } from "holdfast-protocol";
 import type { BackupHeader } from "../../base/backup-format.js";
+import type { Source } from "../../base/fair-queue.js";
 import type { LogStatus } from "../../log/port/index.js";
 
 /**
@@ -66,6 +67,11 @@ export interface ClientAccount {
   charge(bytes: number): void;
 }
 
+/** The client's connection, with its account if the connection is charged to the memory budget. */
+export interface ReadSource extends Source {
+  readonly account?: ClientAccount;
+}
+
 /** The context of a call, in addition to its parameters. */
 export interface CallContext {
   /** Defaults to the connection's caller. */
@@ -102,6 +108,10 @@ export interface CallContext {
    * client. The condition is ignored until the log uses format 7.
    */
   readonly unchangedSince?: number;
+  /** Marks an expensive read, which takes turns with the expensive reads of other sources. */
+  readonly source?: ReadSource;
+  /** Set when a write that consists of one command has been applied, even if the write failed. */
+  readonly receipt?: { isApplied: boolean };
 }
 
 /** An operation's failure, as the error table of the protocol declares it. */
@@ -420,8 +430,20 @@ export interface Coordinator {
   readonly features: readonly string[];
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
-  /** Estimates the memory that a call would keep between its steps, outside the memory budget. */
-  workingBytes(operation: OperationName, params: object): number;
+  /**
+   * Estimates how long a write from this node takes in an idle cluster. The node measures its round
+   * trips only while this method is being called.
+   */
+  commitDistanceMs?(): number;
+  /** The queue of the reads that have a `source`. */
+  readonly expensiveReads?: {
+    /** How long the oldest read has waited for its turn, or 0 if no read is queued. */
+    oldestWaitMs(): number;
+    /** Makes long reads leave time for further connections, of which one is accepted per iteration. */
+    connected(): void;
+    /** Cancels the queued reads of this source. */
+    disconnected(source: Source): void;
+  };
   /**
    * Returns this node's version of a key, as the condition for a delete. The version may be stale.
    * Returns undefined if the key does not exist, or if the caller may not delete it.

@@ -51,6 +51,7 @@ import { WorkerRecords } from "../features/queues/worker-records.js";
 import { ItemWaits } from "../features/waits/item-waits.js";
 import { WatchHub } from "../features/watch/hub.js";
 import { Outbox } from "../kernel/calls/outbox.js";
+import { Distance } from "../kernel/clock/distance.js";
 import { ClusterTime, NodeTime } from "../kernel/clock/time.js";
 import { TrustedClock } from "../kernel/clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "../kernel/core.js";
@@ -184,6 +185,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     formats,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
+    distance: new Distance({ log, rpc, time, self, limits }),
     keepAlives: new LeaseRpc(new KeepAliveRoute(forLeases.core, scheduler), toLeader),
     remaining: new LeaseRpc({ open: () => true, method: () => REMAINING }, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),

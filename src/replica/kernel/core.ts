@@ -50,6 +50,7 @@ import type { Fingerprints } from "../host/snapshots/fingerprints.js";
 import type { HeldCopies } from "../host/snapshots/held-copies.js";
 import type { SnapshotPace } from "../host/snapshots/pace.js";
 import type { Outbox } from "./calls/outbox.js";
+import type { Distance } from "./clock/distance.js";
 import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Gate } from "./gate/gate.js";
@@ -88,6 +89,7 @@ class EarlyParts {
   readonly formats!: EntryFormat;
   readonly proposals!: Proposals;
   readonly reads!: Reads;
+  readonly distance!: Distance;
   readonly keepAlives!: LeaseRpc;
   readonly remaining!: LeaseRpc;
   readonly lastKeepAlives!: LastKeepAlives;

@@ -65,6 +65,13 @@ export const REPLICA_LIMITS = {
   maxEntryBytes: SHARED_LIMITS.maxEntryBytes as number,
   maxAskBytes: SHARED_LIMITS.maxAskBytes as number,
   maxPendingReads: 100_000,
+  /** The number of expensive reads that may wait for their turn, after their barrier. */
+  maxQueuedReads: 16_384,
+  /** How long such a read may wait. This matches the usual client timeout. */
+  maxQueuedReadMs: 30_000,
+  /** The memory that running expensive reads reserve together, and the least that each reserves. */
+  maxRunningReadBytes: 16 * 1024 * 1024,
+  minReadBytes: 160 * 1024,
   maxPendingKeepAlives: 1_000_000,
   /** The maximum number of leases in one request or one expiry command. */
   maxLeasesPerBatch: 10_000,

@@ -5,10 +5,11 @@
  *
  * This class has no sockets, so the simulator runs it unchanged.
  */
+
+import { FairQueue } from "../../base/fair-queue.js";
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { Ring } from "../../base/ring.js";
 import { TimeBudget } from "../../base/time-budget.js";
-import { FairQueue } from "./queue.js";
 
 export interface Handshake {
   readonly address: string;

@@ -7,9 +7,10 @@
  * Keep-alives also have a lane of their own, because a busy node must renew leases before it does
  * anything else for its clients. The input of one connection is never reordered.
  */
+
+import { FairQueue } from "../../base/fair-queue.js";
 import type { Clock, EndOfTurn } from "../../base/ports.js";
 import { SHARES_MS, TimeBudget } from "../../base/time-budget.js";
-import { FairQueue } from "./queue.js";
 import type { ClientSource, Source } from "./source.js";
 
 /**

@@ -1,13 +1,10 @@
 /**
  * Identifies a client connection for fair scheduling, and applies backpressure to the connection.
  */
+import type { Source } from "../../base/fair-queue.js";
 import { Account } from "../memory/account.js";
 
-export interface Source {
-  readonly address: string;
-  /** An object that represents the connection. It is compared by identity. */
-  readonly connection: object;
-}
+export type { Source };
 
 /**
  * The reasons to stop reading from a connection:

@@ -1,6 +1,7 @@
 /** The pages that concurrent listings keep in memory between their steps. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { LastKeepAlives } from "../../../src/replica/features/leases/last-keepalives.js";
+import { workingBytes } from "../../../src/replica/host/dispatch/working-bytes.js";
 import { Cluster } from "../cluster.js";
 
 function withReaders(count: number): Cluster {
@@ -39,7 +40,7 @@ test.each([
   }));
   s.result(s.client().call("queue.configuretenants", { name: "q", label: "tenant" }));
   s.result(s.client().call("queue.push", { name: "q", items }));
-  expect(s.replicas[0]!.coordinator.workingBytes(operation, params)).toBe(200 * rows);
+  expect(workingBytes(s.machines[0]!, operation, params)).toBe(200 * rows);
 });
 
 test("a page of locks is not read for a client that has disconnected", () => {
@@ -47,7 +48,7 @@ test("a page of locks is not read for a client that has disconnected", () => {
   const reports = vi.spyOn(LastKeepAlives.prototype, "of");
   onTestFinished(() => reports.mockRestore());
   const gone = s.client();
-  gone.call("lock.list", { limit: 10_000 });
+  gone.call("lock.list", { limit: 10_000 }, { source: { address: "a", connection: gone } });
   gone.connection.close(false);
   s.result(s.client().call("lock.list", { limit: 10_000 }));
   expect(reports).toHaveBeenCalledTimes(1);

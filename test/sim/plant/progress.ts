@@ -3,14 +3,22 @@ import type { Bug } from "./bug.js";
 
 export const PROGRESS: readonly Bug[] = [
   {
-    name: "progress: a write that only keeps its order takes a slot",
+    name: "progress: a write that only keeps its order counts as heavy",
     file: "dist/api/overload/calls.js",
-    find: "takesSlot: cost !== null",
-    replace: "takesSlot: true",
+    find: "isHeavy: isExpensiveWrite && cost.isOnlyLarge !== true",
+    replace: "isHeavy: true",
     withinSeeds: 20,
-    why: "lock requests keep all slots, and the holder's writes and release are queued",
+    why: "lock requests fill the window, and the holder's writes and release are queued",
     by: /queues writes/,
     inDefaultMix: true,
+  },
+  {
+    name: "progress: an expensive read keeps its memory after its response",
+    file: "dist/replica/kernel/calls/call.js",
+    find: "this.core.reads.expensive.release(this.expensive);",
+    replace: ";",
+    withinSeeds: 20,
+    why: "the node's later listings are queued until they expire",
   },
   {
     name: "progress: waits and streams use up a connection's calls",

@@ -207,11 +207,6 @@ export const list: Handler<"lock.list"> = (call, params) => {
     return;
   }
   const read = (): void => {
-    // The call's slot was freed at the disconnect, so nothing limits the number of such pages.
-    if (call.connection.hasLeft) {
-      call.fail({ code: "CANCELLED", message: "the call was cancelled" });
-      return;
-    }
     const { queues, more, next } = hidesNames(call)
       ? listVisible(call, params)
       : listLocks(core.machine.state, prefix, after, limit, owner);

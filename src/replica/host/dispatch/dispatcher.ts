@@ -10,8 +10,10 @@ import type { ReplicaCore } from "../../kernel/core.js";
 import { bytesOfParams, WaitingRoom } from "../../kernel/gate/room.js";
 import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { isCheckedOnlyOnce, leasesOf } from "../../kernel/permissions/operation-permissions.js";
+import type { ExpensiveCall } from "../../kernel/reads/expensive-reads.js";
 import { starting } from "../../kernel/results/failure.js";
 import { OPERATIONS } from "./table.js";
+import { workingBytes } from "./working-bytes.js";
 
 /**
  * Runs a call if the permissions in this node's state allow it. A call is denied only after this
@@ -165,10 +167,26 @@ function enterAfterStartup<Name extends OperationName>(
   });
 }
 
+function asExpensive<Name extends OperationName>(call: PendingCall<Name>): ExpensiveCall | null {
+  const { core, operation, params, connection, context } = call;
+  const { source } = context;
+  if (source === undefined) return null;
+  // `job.request` is a write, which takes effect even if its client does not await the response.
+  const onlyReads = operation !== "job.request";
+  return {
+    source,
+    isAbandoned: () =>
+      call.answered || (onlyReads && (connection.hasLeft || source.account?.isGone === true)),
+    workingBytes: () => workingBytes(core.machine, operation, params),
+    reservedBytes: 0,
+  };
+}
+
 export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits)): Dispatcher => ({
   serve(request, connection, failure) {
     const { permission } = OPERATIONS[request.operation];
     const call = new PendingCall(core, connection, request, permission);
+    call.expensive = asExpensive(call);
     core.reads.callArrived();
     // A node may wait hours for other members before it starts, so reject calls instead of
     // queueing them.

@@ -1,6 +1,6 @@
 /** The coordinator of a replica, through which the API layers open connections and read status. */
 
-import type { OperationName, PushedEvent } from "holdfast-protocol";
+import type { PushedEvent } from "holdfast-protocol";
 import { budgetsOf, SINCE } from "../../../state/index.js";
 import type {
   Caller,
@@ -34,7 +34,6 @@ import { copyKeyspace } from "../snapshots/keyspace-copy.js";
 import { CopyState } from "../snapshots/state-copy.js";
 import { dispatcher } from "./dispatcher.js";
 import { RequestNumbers } from "./request-numbers.js";
-import { workingBytes } from "./working-bytes.js";
 
 export class NodeCoordinator implements Coordinator {
   readonly #core: ReplicaCore;
@@ -125,9 +124,15 @@ export class NodeCoordinator implements Coordinator {
     return keysIn(this.#core.machine, range);
   }
 
-  workingBytes(operation: OperationName, params: object): number {
-    return workingBytes(this.#core.machine, operation, params);
+  commitDistanceMs(): number {
+    return this.#core.distance.commitMs();
   }
+
+  readonly expensiveReads: NonNullable<Coordinator["expensiveReads"]> = {
+    oldestWaitMs: () => this.#core.reads.expensive.oldestWaitMs(this.#core.time.nowMs()),
+    connected: () => this.#core.reads.callArrived(),
+    disconnected: source => this.#core.reads.expensive.disconnected(source),
+  };
 
   versionToDelete(key: string, caller: Caller | null): KeyVersion | undefined {
     return versionToDelete(this.#core.machine, key, caller ?? UNKNOWN);

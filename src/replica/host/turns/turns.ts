@@ -130,7 +130,7 @@ export class Turns {
     core.watches.catchUp();
     core.outbox.flush();
     // Long reads run last, so that no response waits for them.
-    core.reads.flushLong();
+    core.reads.flushLong(core.proposals.pending > 0);
   }
 
   /** Wakes a sleeping log, because the new work may have a deadline before the end of the sleep. */

@@ -17,9 +17,10 @@ import { denialOfCall, failureFor } from "../permissions/authorize.js";
 import { UNKNOWN } from "../permissions/caller.js";
 import type { PermissionCheck } from "../permissions/operation-permissions.js";
 import type { Proposer } from "../proposals/proposal.js";
+import type { ExpensiveCall } from "../reads/expensive-reads.js";
 import type { ReadTask } from "../reads/reads.js";
 import { encodingMs } from "../results/encoding-time.js";
-import { isFailure, stateReplaced } from "../results/failure.js";
+import { cancelled, isFailure, stateReplaced } from "../results/failure.js";
 import type { CallRequest, ClientConnection } from "./connection.js";
 import { identityOf } from "./identity.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
@@ -43,6 +44,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   onCancel: (() => void) | null = null;
   recipient: Recipient | undefined = undefined;
   laterMs = 0;
+  /** Null unless the call is an expensive read. */
+  expensive: ExpensiveCall | null = null;
 
   constructor(
     core: ReplicaCore,
@@ -113,6 +116,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
 
   deliver(): void {
     if (this.#chargedBytes > 0) this.charge(-this.#chargedBytes);
+    if (this.expensive !== null) this.core.reads.expensive.release(this.expensive);
     this.connection.finished(this.operation);
     const done = this.#done;
     this.#done = null;
@@ -169,6 +173,8 @@ class Write<Name extends OperationName> implements Proposer {
   }
 
   applied(result: CommandResult): void {
+    const { receipt } = this.#call.context;
+    if (receipt !== undefined) receipt.isApplied = true;
     if (result.kind === "refused") {
       this.#call.refuse(result);
       return;
@@ -211,10 +217,11 @@ export function writing<Name extends OperationName>(
 }
 
 type Fallible = Pick<PendingCall<"kv.get">, "core" | "fail"> &
-  Partial<Pick<PendingCall<"kv.get">, "postpones">>;
+  Partial<Pick<PendingCall<"kv.get">, "postpones" | "expensive">>;
 
 class Read implements ReadTask {
   readonly isLong: boolean;
+  readonly expensive: ExpensiveCall | null;
   readonly #call: Fallible;
   readonly #read: () => void;
 
@@ -222,6 +229,7 @@ class Read implements ReadTask {
     this.#call = call;
     this.#read = read;
     this.isLong = isLong;
+    this.expensive = call.expensive ?? null;
   }
 
   run(): void {
@@ -264,7 +272,8 @@ export function reading<Name extends OperationName>(
       else if (isFailure(result)) call.fail(result);
       else call.succeed(result);
     };
-    withState(call, params, read, isLong?.(params) ?? isLongRead(call.operation, params));
+    const isCostly = isLong?.(params) ?? isLongRead(call.operation, params);
+    withState(call, params, read, isCostly || call.expensive !== null);
   };
 }
 
@@ -289,7 +298,7 @@ export function readInSteps<Name extends OperationName>(
     else if (isRefusal(next.value)) call.refuse(next.value);
     else call.succeed(next.value);
   };
-  call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
+  call.onCancel = () => call.fail(cancelled());
   withState(call, call.params, step, true);
 }
 

@@ -29,7 +29,7 @@ import type { ReplicaCore } from "../core.js";
 import { HeldInput } from "../gate/held-input.js";
 import { LeaseAudience } from "../permissions/lease-audience.js";
 import type { ReadTask } from "../reads/reads.js";
-import { tooMany, tooManyLeases } from "../results/failure.js";
+import { cancelled, tooMany, tooManyLeases } from "../results/failure.js";
 import { type ConnectionResource, ConnectionResources } from "./connection-resources.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
 
@@ -187,8 +187,10 @@ export class ClientConnection implements Connection, Listener, Recipient {
   #caughtUp(): void {
     const reads = this.#postponed ?? [];
     this.#postponed = null;
-    // The reads have already passed their barrier.
-    if (!this.closed) for (const read of reads) this.#core.reads.readOwn(read);
+    // The reads have already passed their barrier. Each must finish, to release its memory.
+    for (const read of reads)
+      if (this.closed) read.fail(cancelled());
+      else this.#core.reads.readOwn(read);
     this.#resumed();
   }
 
@@ -206,6 +208,8 @@ export class ClientConnection implements Connection, Listener, Recipient {
     const identity = needsNumber ? numbers.next() : null;
     if (numbers === null || identity === null) return this.#serve(operation, params, context, done);
     const numbered: Mutable<CallContext> = { request: identity };
+    if (context.source !== undefined) numbered.source = context.source;
+    if (context.receipt !== undefined) numbered.receipt = context.receipt;
     if (context.caller !== undefined) numbered.caller = context.caller;
     if (context.id !== undefined) numbered.id = context.id;
     if (context.onlyDuring !== undefined) numbered.onlyDuring = context.onlyDuring;

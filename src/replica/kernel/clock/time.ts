@@ -2,7 +2,7 @@
  * The clocks of this module: the process's monotonic clock, the cluster time that a leader writes
  * into entries, and an estimate of the current cluster time for display.
  */
-import type { Clock } from "../../../base/ports.js";
+import type { Cancel, Clock } from "../../../base/ports.js";
 import { type ShareName, TimeBudget } from "../../../base/time-budget.js";
 
 export class NodeTime {
@@ -19,6 +19,10 @@ export class NodeTime {
 
   wallMs(): number {
     return Math.max(0, Math.floor(this.#clock.wallMs()));
+  }
+
+  after(delayMs: number, callback: () => void): Cancel {
+    return this.#clock.after(delayMs, callback);
   }
 
   budget(share: ShareName, wake?: () => void): TimeBudget {

@@ -14,8 +14,11 @@
  *     iteration 2: B's keep-alive and get        0.1 ms
  *     iterations 3 to 5: nothing else arrives    0.1 ms
  *     iteration 6: range 2                        25 ms
+ *
+ * The first long read of an expensive call also waits for its client's turn (`expensive-reads.ts`).
  */
 import { formatNodeId } from "../../../base/ids.js";
+import type { Cancel } from "../../../base/ports.js";
 import { Ring } from "../../../base/ring.js";
 import type { TimeBudget } from "../../../base/time-budget.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
@@ -25,6 +28,7 @@ import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
 import { overloaded, shuttingDown, tooSlow, unavailable } from "../results/failure.js";
 import { Deadlines, type Timed } from "./deadlines.js";
+import { type ExpensiveCall, ExpensiveReads } from "./expensive-reads.js";
 
 /** After a long read, any other calls get priority for this multiple of the read's duration. */
 const OTHERS_SHARE = 3;
@@ -34,11 +38,17 @@ const OTHERS_SHARE = 3;
  * connection's request only in a later iteration.
  */
 const QUIET_ITERATIONS = 3;
+/**
+ * No expensive read begins while this many earlier ones wait for their next step. Otherwise one
+ * client's listings would all advance together, and keep their memory until the last has finished.
+ */
+const MAX_STEPS = 4;
 
 /** A pending read. Exactly one of the two methods is called, exactly once. */
 export interface ReadTask {
   /** True if the read may take a millisecond or more. */
   readonly isLong?: boolean;
+  readonly expensive?: ExpensiveCall | null;
   /** Called once this node has applied every entry that was committed before the request. */
   run(): void;
   fail(failure: Failure): void;
@@ -46,14 +56,20 @@ export interface ReadTask {
 
 class PendingRead implements Timed {
   readonly deadlineMs: number;
+  /** True for a long read that needs no turn. */
   readonly isLong: boolean;
+  readonly needsTurn: boolean;
+  /** True for a further long read of an expensive call that is running. */
+  readonly isStep: boolean;
   /** The read has passed the barrier and waits only for other reads. */
   isConfirmed = false;
   #task: ReadTask | null;
 
   constructor(task: ReadTask, deadlineMs: number) {
     this.#task = task;
-    this.isLong = task.isLong === true;
+    this.needsTurn = task.isLong === true && task.expensive?.reservedBytes === 0;
+    this.isLong = task.isLong === true && !this.needsTurn;
+    this.isStep = this.isLong && Boolean(task.expensive);
     this.deadlineMs = deadlineMs;
   }
 
@@ -83,13 +99,23 @@ export class Reads {
   #waiting: PendingRead[] = [];
   readonly #quick = new Ring<PendingRead>();
   readonly #long = new Ring<PendingRead>();
+  readonly expensive: ExpensiveReads;
+  /** The two kinds of long reads alternate in beginning a slice, so that neither can starve. */
+  #isExpensiveFirst = false;
   /** The number of unanswered long reads, and the average duration of recent long reads. */
   #longPending = 0;
   #longMs = 0;
+  #steps = 0;
   readonly #quickBudget: TimeBudget;
   readonly #longBudget: TimeBudget;
   /** Until this time, any other calls take priority over long reads. */
   #restUntilMs = 0;
+  /**
+   * Writes in flight take priority for as long as the last slice took. A write needs the thread
+   * again when the disk and the other nodes reply, and would otherwise wait for a read each time.
+   */
+  #writesUntilMs = 0;
+  #cancelWake: Cancel | null = null;
   #quietIterations = 0;
   #pending = 0;
   #retryAtMs = 0;
@@ -118,18 +144,22 @@ export class Reads {
     this.#awaitsJump = awaitsJump;
     this.#quickBudget = time.budget("quickReads", () => scheduler.schedule());
     this.#longBudget = time.budget("longReads");
+    this.expensive = new ExpensiveReads(limits, () => scheduler.schedule());
   }
 
   /** Queues a linearizable read. A rejected task fails later, never inside this call. */
   read(task: ReadTask): void {
-    if (!this.#admit(task)) return;
-    this.#waiting.push(this.#timed(task));
+    if (task.expensive) this.expensive.release(task.expensive);
+    const read = this.#admit(task);
+    if (read === null) return;
+    this.#waiting.push(read);
     this.#scheduler.schedule();
   }
 
   /** Reads this node's current state, immediately or when the read's turn comes. */
   readOwn(task: ReadTask): void {
-    if (this.#admit(task)) this.#confirm([this.#timed(task)]);
+    const read = this.#admit(task);
+    if (read !== null) this.#confirm([read]);
   }
 
   /** Records that a call has arrived, which means that another client needs the thread. */
@@ -156,28 +186,56 @@ export class Reads {
   }
 
   /** Runs after everything else in this event-loop iteration. */
-  flushLong(): void {
-    if (this.#long.length === 0) return;
+  flushLong(hasProposals = false): void {
+    if (!this.#hasLong) return;
     const nowMs = this.#time.nowMs();
+    if (nowMs < this.#writesUntilMs && (hasProposals || this.#hasUnappliedEntries())) {
+      // Spinning would take CPU time from the threads that write the log.
+      this.#cancelWake?.();
+      this.#cancelWake = this.#time.after(1, () => this.#scheduler.schedule());
+      return;
+    }
     const isQuiet = this.#quietIterations >= QUIET_ITERATIONS;
     this.#quietIterations++;
     if (this.#quick.length === 0 && (isQuiet || nowMs >= this.#restUntilMs)) {
       const before = this.served;
-      this.#longBudget.renew();
-      this.#longBudget.drain(this.#long, this.#run);
+      this.#runLongSlice();
       const endMs = this.#time.nowMs();
       if (this.served > before) this.#measure((endMs - nowMs) / (this.served - before));
       this.#restUntilMs = endMs + OTHERS_SHARE * (endMs - nowMs);
+      this.#writesUntilMs = endMs + (endMs - nowMs);
       this.#quietIterations = 0;
     }
-    if (this.#long.length > 0) this.#scheduler.schedule();
+    if (this.#hasLong) this.#scheduler.schedule();
+  }
+
+  #hasUnappliedEntries(): boolean {
+    const { lastIndex, appliedIndex } = this.#log.status();
+    return lastIndex > appliedIndex;
+  }
+
+  get #hasLong(): boolean {
+    return this.#long.length > 0 || this.expensive.hasNext;
+  }
+
+  #runLongSlice(): void {
+    const budget = this.#longBudget;
+    budget.renew();
+    this.#isExpensiveFirst = !this.#isExpensiveFirst;
+    if (!this.#isExpensiveFirst) budget.drain(this.#long, this.#run);
+    while (this.#steps < MAX_STEPS && this.expensive.hasNext && budget.take()) {
+      this.served++;
+      this.expensive.runNext();
+    }
+    budget.drain(this.#long, this.#run);
   }
 
   get isIdle(): boolean {
-    return this.#pending === 0;
+    return this.#pending === 0 && this.expensive.size === 0;
   }
 
   tick(nowMs: number): void {
+    this.expensive.expire(nowMs);
     this.#failDue(nowMs);
     if (this.#waiting.length > 0) this.#scheduler.schedule();
   }
@@ -201,6 +259,7 @@ export class Reads {
     this.#long.clear();
     this.#waiting = [];
     for (const read of this.#deadlines.takeAll()) this.#take(read)?.fail(shuttingDown());
+    for (const task of this.expensive.takeAll()) task.fail(shuttingDown());
   }
 
   /** Keeps a moving average, since a single slow read may be an outlier. */
@@ -208,21 +267,21 @@ export class Reads {
     this.#longMs += (tookMs - this.#longMs) / 8;
   }
 
-  #timed(task: ReadTask): PendingRead {
-    const read = new PendingRead(task, this.#time.nowMs() + this.#limits.readTimeoutMs);
-    this.#deadlines.add(read);
-    return read;
-  }
-
   #confirm(reads: readonly PendingRead[]): void {
     const isFirst = this.#quick.length === 0;
     for (const read of reads) {
       read.isConfirmed = true;
-      if (read.isLong) this.#long.push(read);
+      if (read.needsTurn) this.#awaitTurn(read);
+      else if (read.isLong) this.#long.push(read);
       else this.#quick.push(read);
     }
     if (this.#long.length > 0) this.#scheduler.schedule();
     if (isFirst) this.#quickBudget.drain(this.#quick, this.#run);
+  }
+
+  #awaitTurn(read: PendingRead): void {
+    const task = this.#take(read);
+    if (task?.expensive) this.expensive.add(task, task.expensive, this.#time.nowMs());
   }
 
   readonly #run = (read: PendingRead): void => {
@@ -237,18 +296,22 @@ export class Reads {
     if (task === null) return null;
     this.#pending--;
     if (read.isLong) this.#longPending--;
+    if (read.isStep) this.#steps--;
     return task;
   }
 
-  #admit(task: ReadTask): boolean {
-    const failure = this.#admissionFailure(task.isLong === true);
-    if (failure === null) {
-      this.#pending++;
-      if (task.isLong === true) this.#longPending++;
-    } else {
+  #admit(task: ReadTask): PendingRead | null {
+    const read = new PendingRead(task, this.#time.nowMs() + this.#limits.readTimeoutMs);
+    const failure = this.#admissionFailure(read.isLong);
+    if (failure !== null) {
       task.fail(failure);
+      return null;
     }
-    return failure === null;
+    this.#pending++;
+    if (read.isLong) this.#longPending++;
+    if (read.isStep) this.#steps++;
+    this.#deadlines.add(read);
+    return read;
   }
 
   #admissionFailure(isLong: boolean): Failure | null {

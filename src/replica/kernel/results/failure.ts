@@ -40,6 +40,13 @@ export const tooSlow = (limitMs: number): Failure => ({
   message: `this node has more pending reads than it can serve in ${limitMs} ms; retry later or try another node`,
 });
 
+export const tooManyExpensive = (): Failure => ({
+  code: "OVERLOADED",
+  message: "too many expensive reads from this client are queued; send fewer at a time",
+});
+
+export const cancelled = (): Failure => ({ code: "CANCELLED", message: "the call was cancelled" });
+
 export const tooMany = (what: string, limit: number): Failure => ({
   code: "TOO_MANY_REQUESTS",
   message: `this connection has reached its limit of ${limit} ${what}; wait for responses before sending more`,

@@ -3,9 +3,15 @@
  * client cannot increase its share by sending more requests or opening more connections. Behind a
  * proxy, where all clients have the same address, connections are still served fairly.
  */
-import { Ring } from "../../base/ring.js";
-import { RingElement } from "./ring.js";
-import type { Source } from "./source.js";
+import { Ring } from "./ring.js";
+import { RingElement } from "./ring-element.js";
+
+/** A client's connection. */
+export interface Source {
+  readonly address: string;
+  /** An object that represents the connection. It is compared by identity. */
+  readonly connection: object;
+}
 
 interface Queued<Item> {
   readonly item: Item;

@@ -1,0 +1,62 @@
+/** The estimate of a commit's duration in an idle cluster. */
+import { expect, test } from "vitest";
+import { nodeId } from "../../../src/base/ids.js";
+import { Distance, type DistancePorts } from "../../../src/replica/kernel/clock/distance.js";
+import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
+
+/** Node 1 measures nodes 2 and 3, which vote, and the standby 4. Null is a node that is down. */
+function measuring(leader: number, two: number | null, three: number, syncMs = 0) {
+  const loop = new VirtualEventLoop();
+  const roundTripsMs = [0, 0, two, three, 100];
+  let probes = 0;
+  const distance = new Distance({
+    log: {
+      members: () => [1, 2, 3, 4].map(id => ({ id, role: id === 4 ? "learner" : "voter" })),
+      leadership: () => ({ leader }),
+      status: () => ({ syncMs }),
+    },
+    rpc: {
+      call(id: number, _method: unknown, _request: unknown, done: (reply: unknown) => void) {
+        probes++;
+        const ms = roundTripsMs[id] ?? null;
+        loop.after(ms ?? 5_000, () => done(ms));
+      },
+    },
+    time: { nowMs: () => loop.monotonicMs() },
+    self: () => nodeId(1),
+    limits: { electionTimeoutMs: 500 },
+  } as unknown as DistancePorts);
+  const after = (ms: number): number => {
+    for (let left = ms; left > 0; left -= 100) {
+      distance.commitMs();
+      loop.advance(100);
+    }
+    return distance.commitMs();
+  };
+  return { after, roundTripsMs, loop, probes: () => probes };
+}
+
+test.each([
+  ["the farthest voter on a leader", 1, 2, 40, 0, 40],
+  ["also the way to the leader on a follower", 2, 10, 40, 0, 50],
+  ["two syncs", 1, 2, 2, 10, 22],
+  ["no member that is down", 1, null, 2, 0, 2],
+  ["at most a fifth of the election timeout for each part", 2, 400, 400, 400, 400],
+])("counts %s", (_, leader, two, three, syncMs, expected) => {
+  expect(measuring(leader, two, three, syncMs).after(6_000)).toBe(expected);
+});
+
+test("ignores a passing queue, but follows a longer route within 30 s", () => {
+  const node = measuring(1, 2, 2);
+  node.after(1_000);
+  node.roundTripsMs[3] = 40;
+  expect(node.after(15_000)).toBe(2);
+  expect(node.after(15_000)).toBe(40);
+});
+
+test("probes once a second, and only while the estimate is in use", () => {
+  const node = measuring(1, 2, 2);
+  node.after(2_500);
+  node.loop.advance(60_000);
+  expect(node.probes()).toBe(3 * 2);
+});
