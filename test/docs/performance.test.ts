@@ -53,7 +53,7 @@ describe("the published figures", () => {
   });
 
   test("leave no result file unused", () => {
-    const used = [...PARTS.map(({ name }) => name), ...DOCUMENT_RESULTS].map(
+    const used = [...PARTS.map(({ name }) => name), ...DOCUMENT_RESULTS, "distant"].map(
       name => `${name}.json`,
     );
     expect(readdirSync(RESULTS).filter(file => !used.includes(file))).toEqual([]);

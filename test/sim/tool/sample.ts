@@ -28,7 +28,7 @@ const NAMES = [
   "keys: a replacement is dropped while the earlier item runs",
   "priorities: the highest level always goes first",
   "silence: a client stops probing after one response",
-  "progress: a write that only keeps its order takes a slot",
+  "progress: a write that only keeps its order counts as heavy",
   "progress: waits and streams use up a connection's calls",
 ];
 
