@@ -23,7 +23,7 @@ export const API_LIMITS = {
   maxBufferedRequestBytes: 64 * MIB,
   /** The largest window for heavy writes, such as range deletes. */
   maxRunningCalls: 100,
-  /** The largest window for the values of expensive writes. A single write may be larger. */
+  /** The largest window for large writes. A single write may be larger. */
   maxRunningCallBytes: 16 * MIB,
   /**
    * The maximum total size of the queued writes. Above the limit, the client with the most queued

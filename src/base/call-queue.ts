@@ -1,4 +1,4 @@
-/** A fair queue of calls with a limit on its size, which also knows the age of its calls. */
+/** A fair queue of calls that also knows the age of its calls. */
 import { FairQueue, type Source } from "./fair-queue.js";
 import { type Link, LinkedList } from "./linked-list.js";
 
@@ -9,14 +9,14 @@ interface Queued<Call> {
 }
 
 export class CallQueue<Call> {
-  readonly #maxCharge: () => number;
   /** The calls, oldest first. */
   readonly #byAge = new LinkedList<Queued<Call>>();
   /** The same calls, in the order of their turns. */
   readonly #turns = new FairQueue<Link<Queued<Call>>>();
 
-  constructor(maxCharge: () => number) {
-    this.#maxCharge = maxCharge;
+  /** The total size of the calls, as passed to `push`. */
+  get bytes(): number {
+    return this.#turns.bytes;
   }
 
   get size(): number {
@@ -32,16 +32,8 @@ export class CallQueue<Call> {
     return this.size > 0 && this.#turns.has(source);
   }
 
-  /**
-   * Adds a call. If the charges then exceed the limit, removes and returns the newest calls of the
-   * address that is charged the most.
-   */
-  push(call: Call, source: Source, charge: number, nowMs: number): Call[] {
-    this.#turns.push(source, this.#byAge.add({ call, source, sinceMs: nowMs }), charge);
-    const evicted: Call[] = [];
-    while (this.#turns.bytes > this.#maxCharge())
-      evicted.push(this.#removed(this.#turns.takeFromLargest()) as Call);
-    return evicted;
+  push(call: Call, source: Source, bytes: number, nowMs: number): void {
+    this.#turns.push(source, this.#byAge.add({ call, source, sinceMs: nowMs }), bytes);
   }
 
   peek(): Call | undefined {
@@ -59,6 +51,11 @@ export class CallQueue<Call> {
   /** Takes the oldest call of this connection, which does not use up the connection's turn. */
   takeOf(source: Source): Call | undefined {
     return this.#removed(this.#turns.takeOf(source));
+  }
+
+  /** Takes the newest call of the address with the most bytes. */
+  takeFromLargest(): Call | undefined {
+    return this.#removed(this.#turns.takeFromLargest());
   }
 
   takeAllOf(source: Source): Call[] {

@@ -218,7 +218,7 @@ export interface Storage {
   readonly writtenBytes: number;
   /** Grows like `writtenBytes`, and also by the unused ends of the segments. */
   readonly endOffset: number;
-  /** The shortest time in which a small batch has recently become durable, or 0 if none has. */
+  /** A moving average of the time in which a small batch becomes durable. */
   readonly syncMs: number;
   /** The number of durable batches ever written to this directory's log. Never decreases. */
   readonly batches: number;

@@ -77,7 +77,7 @@ export class DurableStorage implements Storage {
   }
 
   get syncMs(): number {
-    return this.#wal?.syncMs.value ?? 0;
+    return this.#wal?.syncMs ?? 0;
   }
 
   get batches(): number {

@@ -8,7 +8,6 @@
 import { assert } from "../base/assert.js";
 import type { DiskError } from "../base/disk.js";
 import { type LogIndex, logIndex, type NodeId, type Term } from "../base/ids.js";
-import { RecentMinimum } from "../base/recent-minimum.js";
 import type { Entry, HardState } from "../raft/message/entry.js";
 import { BatchEncoder, batchBytes, copiedBytes } from "./batch.js";
 import type { AppendRequest, StorageDone, StorageFailure } from "./contract.js";
@@ -101,7 +100,7 @@ export class Wal {
   /** The total size of the batches written since this log was opened. */
   writtenBytes = 0;
   /** See `Storage.syncMs`. */
-  readonly syncMs = new RecentMinimum();
+  syncMs = 0;
   /** When the write of the current batch began. */
   #begunMs = 0;
   /** The number of the last durable batch, or 0 if no batch is durable yet. */
@@ -405,8 +404,8 @@ export class Wal {
     if (this.#isFresh()) this.#begunSegment();
     this.#position += this.#encoder.length;
     if (this.#encoder.length <= SMALL_BATCH_BYTES) {
-      const nowMs = this.#directory.options.clock.monotonicMs();
-      this.syncMs.add(nowMs - this.#begunMs, nowMs);
+      const tookMs = this.#directory.options.clock.monotonicMs() - this.#begunMs;
+      this.syncMs += (tookMs - this.syncMs) / 4;
     }
     this.writtenBytes += this.#encoder.length;
     this.#directory.need.logBytes += this.#encoder.length;

@@ -50,8 +50,8 @@ export interface NodeEnvironment {
   readonly newestFormat?: number;
   readonly giveWayNeedsEvidence?: boolean;
   readonly timing?: ElectionTiming;
-  /** The time that a sync takes. Other disk operations take no time. */
-  readonly syncMs?: number;
+  /** Returns the time that this node's next sync takes. Other disk operations take no time. */
+  syncMs?(name: string): number;
   /** Called if the node cannot continue. None of the test cluster's faults should cause this. */
   onFatal(message: string): void;
 }
@@ -74,14 +74,13 @@ export class TestNode {
   constructor(name: string, environment: NodeEnvironment) {
     this.name = name;
     this.#environment = environment;
-    const { loop, syncMs = 0 } = environment;
+    const { loop } = environment;
     this.#disk = new MemoryDisk({
       random: this.#random("disk"),
       schedule: ({ kind }, complete) => {
         const process = this.#instance?.process;
-        loop.after(kind === "sync" || kind === "writeAndSync" ? syncMs : 0, () =>
-          process?.enter(complete),
-        );
+        const isSync = kind === "sync" || kind === "writeAndSync";
+        loop.after(isSync ? (environment.syncMs?.(name) ?? 0) : 0, () => process?.enter(complete));
       },
     });
   }

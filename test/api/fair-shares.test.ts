@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import { FairCalls } from "../../src/api/overload/calls.js";
 import { costOf } from "../../src/api/overload/cost.js";
 import { FairQueue } from "../../src/base/fair-queue.js";
-import type { Connection, Outcome } from "../../src/replica/coordinator/index.js";
+import type { CallContext, Connection, Outcome } from "../../src/replica/coordinator/index.js";
 import { ClientShares } from "../../src/transport/fairness/connections.js";
 import { FairInput } from "../../src/transport/fairness/input.js";
 import { ClientSource } from "../../src/transport/fairness/source.js";
@@ -239,12 +239,15 @@ describe("expensive calls", () => {
   /** Like the replica: runs calls one after the other, each for a given time. */
   class OneThread {
     readonly names: string[] = [];
-    readonly waiting: (() => void)[] = [];
+    readonly waiting: ((costMs: number) => void)[] = [];
     readonly most: number[] = [];
     readonly connection = {
-      call: (name: string, _params: object, _context: object, done: (o: Outcome) => void) => {
+      call: (name: string, _: object, { receipt }: CallContext, done: (o: Outcome) => void) => {
         this.names.push(name);
-        this.waiting.push(() => done({ ok: true, result: {} } as Outcome));
+        this.waiting.push(costMs => {
+          if (receipt !== undefined) receipt.applyMs = costMs;
+          done({ ok: true, result: {} } as Outcome);
+        });
         return { cancel: () => {} };
       },
     } as unknown as Connection;
@@ -252,7 +255,7 @@ describe("expensive calls", () => {
     run(costMs: number): void {
       this.most.push(this.waiting.length);
       nowMs += costMs;
-      this.waiting.shift()?.();
+      this.waiting.shift()?.(costMs);
       for (const { run } of timers.splice(0)) run();
     }
   }

@@ -223,6 +223,35 @@ test("a disconnect lets the writes behind the client's large write start", () =>
   expect([node.started(), node.rejected]).toEqual(["a1 c1", ["b1 OVERLOADED"]]);
 });
 
+test("large values do not hold up another client's range deletes, but their own client's", () => {
+  const node = makeNode({ maxRunningCalls: 1 });
+  node.sendLarge("a1", "a2");
+  for (const key of ["a3", "b1", "b2"]) node.send(key, "kv.delete", { prefix: "" });
+  node.respond("b1");
+  node.respond("b2");
+  expect(node.started()).toBe("a1 b1 b2");
+  node.respond("a1");
+  expect(node.started()).toBe("a1 b1 b2 a2 a3");
+});
+
+test("the lanes take turns for a window that both need", () => {
+  const node = makeNode();
+  node.send("c1", "kv.delete", { prefix: "" });
+  node.send("c2", "kv.delete", { prefix: "" });
+  node.send("b0", "kv.delete", { prefix: "" });
+  node.sendLarge("a1", "a2", "a3", "b1", "b2");
+  for (const key of ["c1", "a1", "a2", "b1", "a3"]) node.respond(key);
+  expect(node.started()).toBe("c1 c2 a1 b0 a2 b1 a3 b2");
+});
+
+test("a queue that is full of large values rejects those, and not a range delete", () => {
+  const node = makeNode({ maxRunningCalls: 1, maxQueuedCallBytes: 2 * (LARGE.length + 4_096) });
+  node.sendLarge("a1", "a2", "a3");
+  for (const key of ["b1", "b2"]) node.send(key, "kv.delete", { prefix: "" });
+  node.advance(1);
+  expect(node.rejected).toEqual(["a3 OVERLOADED"]);
+});
+
 test("a closed connection leaves the window, although its writes never respond", () => {
   const node = makeNode();
   node.sendLarge("a1", "b1");

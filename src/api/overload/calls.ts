@@ -20,11 +20,13 @@ import type {
   Failure,
   Outcome,
   ReadSource,
+  Receipt,
 } from "../../replica/coordinator/index.js";
 import type { Source } from "../../transport/fairness/source.js";
+import { decodedBytes } from "../calls/measure.js";
 import type { Params } from "../calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "../limits.js";
-import { costOf, type KeysIn } from "./cost.js";
+import { type Cost, costOf, type KeysIn, LARGE_VALUE_BYTES } from "./cost.js";
 import { type Ending, WriteQueue } from "./write-queue.js";
 
 const OVERLOADED: Failure = {
@@ -106,12 +108,13 @@ export class FairCalls {
     this.#writes.run({
       source,
       bytes: cost?.bytes ?? 0,
+      largeBytes: isExpensiveWrite ? largeBytesOf(cost, params) : 0,
       isHeavy: isExpensiveWrite && cost.isOnlyLarge !== true,
       start: over => {
         // The outcome does not show whether a failed write was replicated.
-        const receipt = { isApplied: false };
+        const receipt: Receipt = { applyMs: null };
         const call = connection.call(name, params, Object.assign({ receipt }, own), outcome => {
-          over(receipt.isApplied ? "applied" : endingOf(outcome));
+          over(endingOf(outcome, receipt));
           done(outcome);
         });
         deferred.begun(call);
@@ -150,7 +153,13 @@ export class FairCalls {
   }
 }
 
-function endingOf(outcome: Outcome): Ending {
-  if (outcome.ok) return "applied";
+/** The keys and steps of a long transaction can take more bandwidth than its values. */
+function largeBytesOf({ bytes, isOnlyLarge }: Cost, params: object): number {
+  const allBytes = isOnlyLarge ? bytes : decodedBytes(params);
+  return allBytes > LARGE_VALUE_BYTES ? allBytes : 0;
+}
+
+function endingOf(outcome: Outcome, { applyMs }: Receipt): Ending {
+  if (outcome.ok || applyMs !== null) return { applyMs: applyMs ?? 0 };
   return outcome.failure.code === "OUTCOME_UNKNOWN" ? "timedOut" : "rejected";
 }

@@ -24,7 +24,7 @@ const FEW_STEPS = 16;
  * Values above this size are expensive, because writing and replicating them delays the small
  * writes that follow.
  */
-const LARGE_VALUE_BYTES = 16 * 1024;
+export const LARGE_VALUE_BYTES = 16 * 1024;
 
 export interface Cost {
   /** Whether the call is read-only in every possible state. */

@@ -1,20 +1,20 @@
 /**
  * Queues expensive writes while a window that they need is full, and serves their clients
- * round-robin. A client that sends a thousand writes therefore delays mainly itself.
+ * round-robin. A client that sends a thousand writes therefore delays mainly itself. Each window
+ * has a lane, so that one client's large values do not hold up another client's range deletes. All
+ * queued calls of a connection are in the same lane, which keeps their order.
  *
  * A write stays in its windows until it has a response, so a call that waits for other clients must
- * need no window. Such a call is queued only behind an earlier write of its connection,
- * and starts as soon as that write has left the queue.
+ * need no window. Such a call is queued only behind an earlier write of its connection, and starts
+ * as soon as that write has left the queue.
  */
 import { CallQueue } from "../../base/call-queue.js";
 import type { Source } from "../../base/fair-queue.js";
 import { LinkedList } from "../../base/linked-list.js";
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { ApiLimits } from "../limits.js";
-import { type Flight, horizonMs, WriteWindow } from "./write-window.js";
+import { ByteWindow, type Flight, WorkWindow } from "./write-windows.js";
 
-/** The manual requires 10 Mbit/s between nodes, of which values can rely on four fifths. */
-const MIN_BYTES_PER_MS = 1_000;
 /** The memory that a queued call needs in addition to its values. */
 const CALL_BYTES = 4 * 1024;
 /**
@@ -23,14 +23,19 @@ const CALL_BYTES = 4 * 1024;
  */
 const EXPIRY_SLACK_MS = 100;
 
-/** A write that was `rejected` never reached the log, so it says nothing about replication. */
-export type Ending = "applied" | "timedOut" | "rejected";
+/**
+ * The CPU time of a write that was applied. A write that was `rejected` never reached the log, so
+ * it says nothing about replication.
+ */
+export type Ending = { readonly applyMs: number } | "timedOut" | "rejected";
 
 export interface Write {
   readonly source: Source;
   /** The total size of the values of an expensive write, and 0 for any other call. */
   readonly bytes: number;
-  /** True if the write's cost does not follow from its size, as for a range delete. */
+  /** The write's share of the `ByteWindow`, which is 0 unless the write is large. */
+  readonly largeBytes: number;
+  /** True if the write needs the `WorkWindow`, because its cost does not follow from its size. */
   readonly isHeavy: boolean;
   /** Starts the call, which must call `over` when it has its response. */
   start(over: (ending: Ending) => void): void;
@@ -39,19 +44,24 @@ export interface Write {
 }
 
 interface Running {
-  readonly source: Source;
-  readonly flights: readonly Flight[];
+  readonly write: Write;
+  readonly flight: Flight;
 }
 
-const needsWindow = ({ bytes, isHeavy }: Write): boolean => bytes > 0 || isHeavy;
+type Lane = CallQueue<Write>;
+
+const needsWindow = ({ largeBytes, isHeavy }: Write): boolean => largeBytes > 0 || isHeavy;
 
 export class WriteQueue {
   readonly #clock: Clock;
   readonly #limits: ApiLimits;
-  readonly #queue: CallQueue<Write>;
   readonly #distanceMs: () => number;
-  readonly #values = new WriteWindow(MIN_BYTES_PER_MS);
-  readonly #heavy = new WriteWindow(0);
+  readonly #bytes = new ByteWindow();
+  readonly #work = new WorkWindow();
+  readonly #large: Lane = new CallQueue();
+  readonly #heavy: Lane = new CallQueue();
+  /** The lanes take turns, because a write in either lane can need the other lane's window. */
+  #lanes: readonly [Lane, Lane] = [this.#large, this.#heavy];
   readonly #running = new LinkedList<Running>();
   #cancelExpiry: Cancel | null = null;
 
@@ -59,57 +69,65 @@ export class WriteQueue {
   constructor(clock: Clock, limits: ApiLimits, distanceMs: () => number) {
     this.#clock = clock;
     this.#limits = limits;
-    this.#queue = new CallQueue(() => limits.maxQueuedCallBytes);
     this.#distanceMs = distanceMs;
   }
 
   /** How long the oldest queued call has waited, or 0 if no call is queued. */
   get oldestWaitMs(): number {
-    return this.#queue.oldestWaitMs(this.#clock.monotonicMs());
+    const nowMs = this.#clock.monotonicMs();
+    return Math.max(this.#large.oldestWaitMs(nowMs), this.#heavy.oldestWaitMs(nowMs));
   }
 
   /** Whether this connection has a queued call. */
   has(source: Source): boolean {
-    return this.#queue.has(source);
+    return this.#laneOf(source) !== null;
   }
 
   /** Runs the write immediately if there is room, and otherwise queues it. */
   run(write: Write): void {
-    if (this.#queue.size === 0 && this.#hasRoom(write)) {
+    const [large, heavy] = [this.#large, this.#heavy];
+    const lane = this.#laneOf(write.source) ?? (write.largeBytes > 0 ? large : heavy);
+    if (lane.size === 0 && this.#hasRoom(write)) {
       this.#start(write);
       return;
     }
-    const { source, bytes } = write;
-    const evicted = this.#queue.push(write, source, CALL_BYTES + bytes, this.#clock.monotonicMs());
-    for (const one of evicted) this.#clock.after(0, () => one.reject());
+    lane.push(write, write.source, CALL_BYTES + write.bytes, this.#clock.monotonicMs());
+    while (large.bytes + heavy.bytes > this.#limits.maxQueuedCallBytes) {
+      const evicted = (large.bytes > heavy.bytes ? large : heavy).takeFromLargest();
+      this.#clock.after(0, () => evicted?.reject());
+    }
     this.#scheduleExpiry();
   }
 
   rejectWaiting(source: Source): void {
-    if (!this.has(source)) return;
-    for (const write of this.#queue.takeAllOf(source)) write.reject();
+    const lane = this.#laneOf(source);
+    if (lane === null) return;
+    for (const write of lane.takeAllOf(source)) write.reject();
     this.#startNext();
   }
 
   /** Stops tracking the running writes of a connection, which will never report their response. */
   forgetRunning({ connection }: Source): void {
-    for (const { flights } of this.#running.removeIf(one => one.source.connection === connection))
-      for (const flight of flights) flight.window.leave(flight, null);
+    const isOwn = ({ write }: Running): boolean => write.source.connection === connection;
+    for (const running of this.#running.removeIf(isOwn)) this.#leave(running);
     this.#startNext();
   }
 
   /** Discards all queued calls. */
   stop(): void {
-    this.#queue.takeBefore(Number.POSITIVE_INFINITY);
+    for (const lane of this.#lanes) lane.takeBefore(Number.POSITIVE_INFINITY);
     this.#scheduleExpiry();
   }
 
-  #hasRoom({ bytes, isHeavy }: Write): boolean {
+  #laneOf(source: Source): Lane | null {
+    if (this.#large.has(source)) return this.#large;
+    return this.#heavy.has(source) ? this.#heavy : null;
+  }
+
+  #hasRoom({ largeBytes, isHeavy }: Write): boolean {
     const { maxRunningCallBytes, maxRunningCalls } = this.#limits;
-    return (
-      this.#values.hasRoom(bytes, maxRunningCallBytes) &&
-      this.#heavy.hasRoom(Number(isHeavy), maxRunningCalls)
-    );
+    if (isHeavy && !this.#work.hasRoom(maxRunningCalls)) return false;
+    return largeBytes === 0 || this.#bytes.hasRoom(largeBytes, maxRunningCallBytes);
   }
 
   #start(write: Write): void {
@@ -118,51 +136,57 @@ export class WriteQueue {
       return;
     }
     // The distance is measured on demand, and should be known when the write has been delivered.
-    this.#distanceMs();
-    const startedMs = this.#clock.monotonicMs();
-    const flights = [this.#values.enter(write.bytes), this.#heavy.enter(Number(write.isHeavy))];
-    const link = this.#running.add({ source: write.source, flights });
+    if (write.largeBytes > 0) this.#distanceMs();
+    if (write.isHeavy) this.#work.enter();
+    const flight = this.#bytes.enter(write.largeBytes, this.#clock.monotonicMs());
+    const link = this.#running.add({ write, flight });
     write.start(ending => {
       if (!this.#running.remove(link)) return;
-      const delivery = {
-        isApplied: ending === "applied",
-        tookMs: this.#clock.monotonicMs() - startedMs,
-        horizonMs: horizonMs(this.#distanceMs()),
-      };
-      for (const flight of flights)
-        flight.window.leave(flight, ending === "rejected" ? null : delivery);
+      this.#leave(link.value);
+      const isApplied = typeof ending === "object";
+      if (isApplied && write.isHeavy) this.#work.measure(ending.applyMs);
+      if (ending !== "rejected" && write.largeBytes > 0)
+        this.#bytes.measure(flight, isApplied, this.#clock.monotonicMs(), this.#distanceMs());
       this.#startNext();
     });
   }
 
+  #leave({ write, flight }: Running): void {
+    if (write.isHeavy) this.#work.leave();
+    this.#bytes.leave(flight);
+  }
+
   #startNext(): void {
     // An expired call must not start, even if the timer has not fired yet.
-    const expired = this.#queue.takeBefore(
-      this.#clock.monotonicMs() - this.#limits.maxQueuedWriteMs,
-    );
-    for (const write of expired) write.reject();
-    for (const { source } of expired) this.#startFollowers(source);
-    for (let next = this.#queue.peek(); next !== undefined; next = this.#queue.peek()) {
-      if (!this.#hasRoom(next)) break;
-      this.#queue.take();
-      this.#start(next);
-      this.#startFollowers(next.source);
+    for (const lane of this.#lanes) {
+      const expired = lane.takeBefore(this.#clock.monotonicMs() - this.#limits.maxQueuedWriteMs);
+      for (const write of expired) write.reject();
+      for (const { source } of expired) this.#startFollowers(lane, source);
+    }
+    for (let lane = this.#readyLane(); lane !== undefined; lane = this.#readyLane()) {
+      if (lane === this.#lanes[0]) this.#lanes = [this.#lanes[1], lane];
+      const write = lane.take() as Write;
+      this.#start(write);
+      this.#startFollowers(lane, write.source);
     }
     this.#scheduleExpiry();
   }
 
+  #readyLane(): Lane | undefined {
+    return this.#lanes.find(lane => lane.size > 0 && this.#hasRoom(lane.peek() as Write));
+  }
+
   /** Starts the calls of a connection that waited only for a write that has left the queue. */
-  #startFollowers(source: Source): void {
-    for (let next = this.#queue.peekOf(source); next; next = this.#queue.peekOf(source)) {
-      if (needsWindow(next)) return;
-      this.#queue.takeOf(source);
+  #startFollowers(lane: Lane, source: Source): void {
+    for (let next = lane.peekOf(source); next && !needsWindow(next); next = lane.peekOf(source)) {
+      lane.takeOf(source);
       this.#start(next);
     }
   }
 
   /** Makes sure that queued calls get a response even if no running write ever finishes. */
   #scheduleExpiry(): void {
-    if (this.#queue.size === 0) {
+    if (this.#large.size + this.#heavy.size === 0) {
       this.#cancelExpiry?.();
       this.#cancelExpiry = null;
       return;

@@ -251,7 +251,7 @@ export interface LogStatus {
   readonly backlogAtSnapshot?: number;
   /** Grows by the disk space that new entries take. Only differences are meaningful. */
   readonly storedBytes?: number;
-  /** The time that this node's disk needs for a small write while it is idle. */
+  /** The time that this node's disk has recently needed for a small write. */
   readonly syncMs?: number;
   readonly snapshotIndex: LogIndex;
   /** The number of snapshots that this process has received from a leader and installed. */

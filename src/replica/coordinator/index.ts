@@ -72,6 +72,12 @@ export interface ReadSource extends Source {
   readonly account?: ClientAccount;
 }
 
+/** Filled in when a write that consists of one command is applied, even if the write fails. */
+export interface Receipt {
+  /** The time that this node spent on applying the command, or null if it has not been applied. */
+  applyMs: number | null;
+}
+
 /** The context of a call, in addition to its parameters. */
 export interface CallContext {
   /** Defaults to the connection's caller. */
@@ -110,8 +116,7 @@ export interface CallContext {
   readonly unchangedSince?: number;
   /** Marks an expensive read, which takes turns with the expensive reads of other sources. */
   readonly source?: ReadSource;
-  /** Set when a write that consists of one command has been applied, even if the write failed. */
-  readonly receipt?: { isApplied: boolean };
+  readonly receipt?: Receipt;
 }
 
 /** An operation's failure, as the error table of the protocol declares it. */

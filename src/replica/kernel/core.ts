@@ -145,6 +145,8 @@ export class ReplicaCore extends LateParts {
    * request.
    */
   justGranted = "";
+  /** How long this node took to apply the command that it is answering. */
+  commandMs = 0;
 
   constructor(early: EarlyParts, late: (core: ReplicaCore) => Omit<LateParts, keyof EarlyParts>) {
     super();

@@ -4,8 +4,10 @@
  * release, whose `TestNode` was given the options `timing` and `syncMs`.
  */
 import { readFileSync } from "node:fs";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { randomStream } from "../../../src/base/random.js";
 import { type Figures, PLACES, runCase, SITUATIONS } from "./cases.js";
+import { Sites } from "./sites.js";
 
 const RECORDED = new Map(
   readFileSync(new URL("release-0.10.0.tsv", import.meta.url), "utf8")
@@ -23,14 +25,11 @@ const TOLERANCE = 0.1;
 const TOLERANCE_MS = 2;
 
 /**
- * On a saturated link, a longer queue helps large writes and delays small writes. Release 0.10.0
- * kept a very short queue in the first of these cases and a long one in the second. The window lies
- * between the two, so these programs have lost what the others in the same case have gained.
+ * On a saturated link, a longer queue helps large writes and delays all other calls. Release 0.10.0
+ * kept a longer queue in this case, and completed 208 large writes but a third fewer small ones.
  */
 const TRADED: Readonly<Record<string, Figures>> = {
-  "10 Mbit/s/follower/small writes": { done: 178, failed: 0, meanMs: 47 },
-  "10 Mbit/s/follower/lock cycles": { done: 49, failed: 0, meanMs: 103 },
-  "a lagging follower/follower/large writes": { done: 174, failed: 0, meanMs: 704 },
+  "a lagging follower/follower/large writes": { done: 172, failed: 0, meanMs: 715 },
 };
 
 const isWorse = (now: Figures, before: Figures): boolean =>
@@ -54,7 +53,44 @@ describe.each(Object.entries(SITUATIONS))("%s", { timeout: 120_000 }, (name, sit
   });
 });
 
-test("large writes fill a slow disk", { timeout: 120_000 }, async () => {
-  const figures = await runCase({ prepare() {}, syncMs: 30 }, "leader");
-  expect(figures["large writes"]?.meanMs).toBeLessThan(1.5 * figures["small writes"]!.meanMs);
+test.each<[string, (sites: Sites) => Sites["syncMs"]]>([
+  ["all disks have just become slow", () => () => 30],
+  ["only the followers' disks are slow", sites => name => (name === sites.leader.name ? 1 : 30)],
+  [
+    "one sync in ten is quick",
+    (_, random = randomStream(1, "syncs")) =>
+      () =>
+        random.below(10) === 0 ? 2 : 30,
+  ],
+])("expensive writes keep up with small writes if %s", { timeout: 120_000 }, async (_, disks) => {
+  const prepare = (sites: Sites): void => {
+    sites.syncMs = disks(sites);
+  };
+  const figures = await runCase({ prepare }, "leader");
+  const smallMs = figures["small writes"]!.meanMs;
+  expect(figures["large writes"]?.meanMs).toBeLessThan(2 * smallMs);
+  expect(figures["range deletes"]?.meanMs).toBeLessThan(1.5 * smallMs);
+});
+
+test("large writes on all nodes do not add up to a long queue on a slow link", {
+  timeout: 120_000,
+}, async () => {
+  const sites = await Sites.start();
+  onTestFinished(() => sites.close());
+  sites.links.roundTripMs = () => 40;
+  sites.links.bytesPerMs = () => 1_250;
+  const value = "x".repeat(20_000);
+  const writes = [sites.leader, sites.follower, sites.third].flatMap(node => {
+    const { kv } = sites.connect(node);
+    return Array.from({ length: 16 }, async () => {
+      for (let n = 0; n < 6; n++) await kv.put("large", value);
+    });
+  });
+  await sites.until(sites.pause(3_000));
+  const lock = sites.connect(sites.leader).lock("l");
+  const beganMs = sites.nowMs;
+  for (let n = 0; n < 5; n++) await sites.until(lock.run(() => {}));
+  // Release 0.10.0 takes about 230 ms for a cycle.
+  expect((sites.nowMs - beganMs) / 5).toBeLessThan(260);
+  await sites.until(Promise.all(writes));
 });

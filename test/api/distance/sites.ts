@@ -33,17 +33,19 @@ export class Sites {
   readonly links = new Links(this.#loop);
   readonly #driver = new LoopDriver(this.#loop, () => false);
   readonly #clients: TestClient[] = [];
+  syncMs: (node: string) => number;
   /** The leader comes first. */
   #nodes: TestNode[];
 
   private constructor({ syncMs = 0, electionTimeoutMs = 500 }: SiteOptions) {
+    this.syncMs = () => syncMs;
     const environment = {
       loop: this.#loop,
       network: this.links,
       seed: 1,
       names: NAMES,
       timing: { ...DEFAULT_ELECTION_TIMING, electionTimeoutMs },
-      syncMs,
+      syncMs: (name: string) => this.syncMs(name),
       onFatal: (message: string) => {
         throw new Error(message);
       },

@@ -5,7 +5,7 @@ import { Distance, type DistancePorts } from "../../../src/replica/kernel/clock/
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
 /** Node 1 measures nodes 2 and 3, which vote, and the standby 4. Null is a node that is down. */
-function measuring(leader: number, two: number | null, three: number, syncMs = 0) {
+function measuring(leader: number, two: number | null, three: number, syncsMs = [0, 0, 0]) {
   const loop = new VirtualEventLoop();
   const roundTripsMs = [0, 0, two, three, 100];
   let probes = 0;
@@ -13,13 +13,14 @@ function measuring(leader: number, two: number | null, three: number, syncMs = 0
     log: {
       members: () => [1, 2, 3, 4].map(id => ({ id, role: id === 4 ? "learner" : "voter" })),
       leadership: () => ({ leader }),
-      status: () => ({ syncMs }),
+      status: () => ({ syncMs: syncsMs[0] }),
     },
     rpc: {
-      call(id: number, _method: unknown, _request: unknown, done: (reply: unknown) => void) {
-        probes++;
+      serve() {},
+      call(id: number, _method: unknown, request: string, done: (reply: unknown) => void) {
+        if (request === "now") probes++;
         const ms = roundTripsMs[id] ?? null;
-        loop.after(ms ?? 5_000, () => done(ms));
+        loop.after(ms ?? 5_000, () => done(ms === null ? null : syncsMs[id - 1]));
       },
     },
     time: { nowMs: () => loop.monotonicMs() },
@@ -37,13 +38,13 @@ function measuring(leader: number, two: number | null, three: number, syncMs = 0
 }
 
 test.each([
-  ["the farthest voter on a leader", 1, 2, 40, 0, 40],
-  ["also the way to the leader on a follower", 2, 10, 40, 0, 50],
-  ["two syncs", 1, 2, 2, 10, 22],
-  ["no member that is down", 1, null, 2, 0, 2],
-  ["at most a fifth of the election timeout for each part", 2, 400, 400, 400, 400],
-])("counts %s", (_, leader, two, three, syncMs, expected) => {
-  expect(measuring(leader, two, three, syncMs).after(6_000)).toBe(expected);
+  ["the farthest voter on a leader", 1, 2, 40, [0, 0, 0], 40],
+  ["also the way to the leader on a follower", 2, 10, 40, [0, 0, 0], 50],
+  ["two syncs of the fastest majority", 1, 2, 2, [1, 90, 10], 22],
+  ["the slow disk if the other member is down", 1, null, 2, [1, 1, 40], 82],
+  ["at most a fifth of the election timeout for each part", 2, 400, 400, [400, 400, 400], 400],
+])("counts %s", (_, leader, two, three, syncsMs, expected) => {
+  expect(measuring(leader, two, three, syncsMs).after(6_000)).toBe(expected);
 });
 
 test("ignores a passing queue, but follows a longer route within 30 s", () => {

@@ -2,8 +2,10 @@
 import type { OperationName, ParamsOf } from "holdfast-protocol";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { logIndex } from "../../../src/base/ids.js";
+import { Ring } from "../../../src/base/ring.js";
 import type { ReadSource } from "../../../src/replica/coordinator/index.js";
 import { FlushScheduler } from "../../../src/replica/host/turns/flush-scheduler.js";
+import type { ClientConnection } from "../../../src/replica/kernel/calls/connection.js";
 import { NodeTime } from "../../../src/replica/kernel/clock/time.js";
 import { REPLICA_LIMITS, type ReplicaLimits } from "../../../src/replica/kernel/limits.js";
 import type { ExpensiveCall } from "../../../src/replica/kernel/reads/expensive-reads.js";
@@ -234,6 +236,7 @@ describe("on a replica with room for one read", () => {
     ["kv.range", { prefix: "" }],
     ["kv.range", { prefix: "", countOnly: true }],
     ["kv.get", { key: "k", revision: 1 }],
+    ["kv.txn", { success: [{ range: { prefix: "" } }] }],
     ["lease.list", {}],
     ["queue.groups", { name: "q" }],
     ["queue.list", { workers: true }],
@@ -263,6 +266,30 @@ describe("on a replica with room for one read", () => {
     expectRoom();
   });
 
+  test("a read that waits for its connection's backlog frees the room when the client leaves", () => {
+    const { s, send, expectRoom } = replica();
+    const client = s.client(2);
+    const connection = client.connection as ClientConnection;
+    connection.backlog = new Ring();
+    for (let n = 0; n < 32; n++) connection.backlog.push({ deliver() {} });
+    send("kv.range", { prefix: "" }, client);
+    s.loop.settle();
+    connection.close(false);
+    connection.backlog = null;
+    connection.caughtUp();
+    expectRoom();
+  });
+
+  test("long reads are told about a write that is on its way to the leader", () => {
+    const { s } = replica();
+    const flushLong = vi.spyOn(Reads.prototype, "flushLong");
+    onTestFinished(() => flushLong.mockRestore());
+    s.result(s.client(2).call("kv.range", { prefix: "" }));
+    expect(flushLong).not.toHaveBeenCalledWith(true);
+    s.result(s.client(2).call("kv.put", { key: "k", value: "" }));
+    expect(flushLong).toHaveBeenCalledWith(true);
+  });
+
   test("a read is not queued if its client left during the barrier, unlike job.request", () => {
     const { s, send, account, occupy } = replica();
     const leave = occupy();
@@ -284,9 +311,26 @@ describe("on a replica with room for one read", () => {
   });
 });
 
-test("a write reports that it was applied, even if its condition failed", () => {
+test("a write reports the time of its own command, even if its condition failed", () => {
   const s = new Cluster(1);
-  const receipt = { isApplied: false };
-  const put = s.numbered().call("kv.put", { key: "k", value: "", lease: "1" }, { receipt });
-  expect([s.code(put), receipt.isApplied]).toEqual(["NO_SUCH_LEASE", true]);
+  let spentMs = 0;
+  const now = s.loop.monotonicMs.bind(s.loop);
+  s.loop.monotonicMs = () => now() + spentMs;
+  const leases = s.machines[0]!.state.leases as { get(id: string): unknown };
+  const get = leases.get.bind(leases);
+  const costs: Record<string, number> = { "1": 3, "2": 1 };
+  leases.get = id => {
+    spentMs += costs[id] ?? 0;
+    costs[id] = 0;
+    return get(id);
+  };
+  const client = s.numbered();
+  const puts = ["1", "2"].map(lease => {
+    const receipt = { applyMs: null };
+    return { receipt, put: client.call("kv.put", { key: "k", value: "", lease }, { receipt }) };
+  });
+  expect(puts.map(({ put, receipt }) => [s.code(put), receipt.applyMs])).toEqual([
+    ["NO_SUCH_LEASE", 3],
+    ["NO_SUCH_LEASE", 1],
+  ]);
 });

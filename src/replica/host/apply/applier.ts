@@ -61,12 +61,18 @@ export class Applier implements MachineOutput {
     return this.#timer.step();
   }
 
+  /** When the entry began, or its last command was answered. */
+  commandBeganMs = 0;
+
   answer(originBoot: number, originNumber: number, result: CommandResult): void {
     const { boot, proposals, subscriptions } = this.#core;
     const isOurs = originBoot === boot;
     if (subscriptions.hasReleased) {
       subscriptions.releasedBy(isOurs ? proposals.connectionOf(originNumber) : null);
     }
+    const nowMs = this.#core.time.nowMs();
+    this.#core.commandMs = nowMs - this.commandBeganMs;
+    this.commandBeganMs = nowMs;
     if (isOurs) proposals.applied(originNumber, result);
     this.#core.justGranted = "";
   }

@@ -63,6 +63,7 @@ export class Entries {
     batcher.entryOf(term);
     core.proposals.entryOf(term);
     this.#budget.start();
+    this.#applier.commandBeganMs = core.time.nowMs();
     skipped.applying(index);
     const stop = this.#slice(index, payload);
     if (stop !== null) this.#parts.fatal(stopped(stop));

@@ -171,7 +171,7 @@ function asExpensive<Name extends OperationName>(call: PendingCall<Name>): Expen
   const { core, operation, params, connection, context } = call;
   const { source } = context;
   if (source === undefined) return null;
-  // `job.request` is a write, which takes effect even if its client does not await the response.
+  // `job.request` is a write, so a disconnect drops it only while it is queued, not at its barrier.
   const onlyReads = operation !== "job.request";
   return {
     source,

@@ -174,7 +174,7 @@ class Write<Name extends OperationName> implements Proposer {
 
   applied(result: CommandResult): void {
     const { receipt } = this.#call.context;
-    if (receipt !== undefined) receipt.isApplied = true;
+    if (receipt !== undefined) receipt.applyMs = this.#call.core.commandMs;
     if (result.kind === "refused") {
       this.#call.refuse(result);
       return;

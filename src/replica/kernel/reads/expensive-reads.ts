@@ -34,14 +34,13 @@ interface Queued {
 export class ExpensiveReads {
   readonly #limits: ReplicaLimits;
   readonly #wake: () => void;
-  readonly #queue: CallQueue<Queued>;
+  readonly #queue = new CallQueue<Queued>();
   #reservedBytes = 0;
 
   /** `wake` is called when a queued read may be able to run. */
   constructor(limits: ReplicaLimits, wake: () => void) {
     this.#limits = limits;
     this.#wake = wake;
-    this.#queue = new CallQueue(() => limits.maxQueuedReads);
   }
 
   get size(): number {
@@ -54,7 +53,9 @@ export class ExpensiveReads {
 
   add(task: Task, call: ExpensiveCall, nowMs: number): void {
     if (call.isAbandoned()) task.fail(cancelled());
-    else reject(this.#queue.push({ task, call }, call.source, 1, nowMs));
+    else this.#queue.push({ task, call }, call.source, 1, nowMs);
+    if (this.size > this.#limits.maxQueuedReads)
+      this.#queue.takeFromLargest()?.task.fail(tooManyExpensive());
     this.#wake();
   }
 
@@ -87,7 +88,8 @@ export class ExpensiveReads {
 
   expire(nowMs: number): void {
     if (this.size === 0) return;
-    reject(this.#queue.takeBefore(nowMs - this.#limits.maxQueuedReadMs));
+    for (const { task } of this.#queue.takeBefore(nowMs - this.#limits.maxQueuedReadMs))
+      task.fail(tooManyExpensive());
     this.#wake();
   }
 
@@ -103,8 +105,4 @@ export class ExpensiveReads {
   #bytesOf(call: ExpensiveCall): number {
     return Math.max(this.#limits.minReadBytes, call.workingBytes());
   }
-}
-
-function reject(reads: readonly Queued[]): void {
-  for (const { task } of reads) task.fail(tooManyExpensive());
 }

@@ -32,6 +32,8 @@ export const RPC = {
   enforcementBegan: 82,
   /** Nodes that run 0.8.0 do not answer the following requests. */
   openFormat: 90,
+  /** Nodes that run 0.10.0 do not answer the following requests. */
+  syncTime: 100,
 } as const;
 
 const VERSION = 1;

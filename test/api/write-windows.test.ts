@@ -30,7 +30,7 @@ function pipeline(distanceMs: number, bytesPerMs = Number.POSITIVE_INFINITY) {
       loop.after(freeAtMs - nowMs + model.distanceMs, () => {
         flight.now--;
         flight.done++;
-        if (context.receipt) context.receipt.isApplied = model.isApplied;
+        if (context.receipt && model.isApplied) context.receipt.applyMs = model.heavyMs;
         done(model.outcome);
       });
       return { cancel() {} };
@@ -102,7 +102,22 @@ test("heavy writes that saturate the CPU run one at a time", () => {
   link.model.heavyMs = 100;
   link.flood(128, DELETE);
   link.loop.advance(5_000);
-  expect(link.flight.most).toBe(1);
+  expect([link.flight.most, link.flight.now]).toEqual([2, 1]);
+});
+
+test("quick range deletes fill their window, however slow commits are", () => {
+  const link = pipeline(1);
+  link.model.distanceMs = 200;
+  link.flood(256, DELETE);
+  link.loop.advance(800);
+  expect(link.flight.now).toBe(100);
+});
+
+test("a transaction with long keys counts as large", () => {
+  const link = pipeline(2, 1_250);
+  link.burst(100, DELETE);
+  const success = Array.from({ length: 20 }, () => ({ delete: { key: "k".repeat(2_000) } }));
+  expect(link.burst(100, ["kv.txn", { success }])).toBe(1);
 });
 
 test("the window shrinks when the link slows down", () => {
@@ -133,7 +148,7 @@ test.each([
 });
 
 test.each([
-  ["OUTCOME_UNKNOWN", 5],
+  ["OUTCOME_UNKNOWN", 1],
   ["UNAVAILABLE", 50],
 ])("after a timeout with %s, %i writes start", (code, started) => {
   const link = pipeline(40);

@@ -1,0 +1,83 @@
+/**
+ * How much of each resource the expensive writes may have in flight. Both windows admit a write as
+ * long as they are not full. Otherwise writes of more than half of a window would always run alone.
+ * See docs/internals/expensive-requests.md.
+ */
+
+/** The queue that expensive writes may build in front of other writes, at a link or at a CPU. */
+const QUEUE_MS = 30;
+/** A factor above 1 lets the window grow quickly even if the distance is large. */
+const DISTANCE_GAIN = 1.5;
+
+/** One write's share of the `ByteWindow`. */
+export interface Flight {
+  readonly bytes: number;
+  readonly startedMs: number;
+  /** The bytes that had been delivered when the write started. */
+  readonly deliveredBytes: number;
+}
+
+/**
+ * Holds what replication delivers within the *horizon*, which is a little longer than a commit
+ * takes in an idle cluster. While the cluster has capacity to spare, the window therefore grows in
+ * every round trip. Once a link or a disk is saturated, the rate stops growing, and so does the
+ * queue.
+ */
+export class ByteWindow {
+  /** Two of the smallest large writes fit until the rate is known. */
+  #size = 32 * 1024;
+  #inFlight = 0;
+  #delivered = 0;
+
+  /** Only a write that runs alone may exceed `maxBytes`. */
+  hasRoom(bytes: number, maxBytes: number): boolean {
+    if (this.#inFlight === 0) return true;
+    return this.#inFlight < this.#size && this.#inFlight + bytes <= maxBytes;
+  }
+
+  enter(bytes: number, nowMs: number): Flight {
+    this.#inFlight += bytes;
+    return { bytes, startedMs: nowMs, deliveredBytes: this.#delivered };
+  }
+
+  leave({ bytes }: Flight): void {
+    this.#inFlight -= bytes;
+  }
+
+  /** Adjusts the window to the rate of delivery during a write that was applied or timed out. */
+  measure(flight: Flight, isApplied: boolean, nowMs: number, distanceMs: number): void {
+    if (isApplied) this.#delivered += flight.bytes;
+    const horizonMs = DISTANCE_GAIN * distanceMs + QUEUE_MS;
+    const intervalMs = Math.max(1, nowMs - flight.startedMs);
+    const bytesPerMs = (this.#delivered - flight.deliveredBytes) / intervalMs;
+    const size = bytesPerMs * horizonMs;
+    // Within the horizon, a low rate shows only that the clients sent little.
+    this.#size = intervalMs <= horizonMs ? Math.max(this.#size, size) : size;
+  }
+}
+
+/**
+ * Holds as many heavy writes as a node applies in `QUEUE_MS` of CPU time. No wait for the network
+ * or a disk is part of that time.
+ */
+export class WorkWindow {
+  /** A moving average. Two writes fit until their cost is known. */
+  #applyMs = QUEUE_MS / 2;
+  #inFlight = 0;
+
+  hasRoom(maxWrites: number): boolean {
+    return this.#inFlight < maxWrites && this.#inFlight * this.#applyMs < QUEUE_MS;
+  }
+
+  enter(): void {
+    this.#inFlight++;
+  }
+
+  leave(): void {
+    this.#inFlight--;
+  }
+
+  measure(applyMs: number): void {
+    this.#applyMs += (applyMs - this.#applyMs) / 4;
+  }
+}
