@@ -105,11 +105,30 @@ test("heavy writes that saturate the CPU run one at a time", () => {
   expect([link.flight.most, link.flight.now]).toEqual([2, 1]);
 });
 
+test.each([
+  [80, 2],
+  [150, 10],
+])("with commits of %i ms, heavy writes of %i ms keep the CPU busy", (distanceMs, heavyMs) => {
+  const link = pipeline(distanceMs);
+  link.model.heavyMs = heavyMs;
+  link.flood(256, DELETE);
+  link.loop.advance(10_000);
+  expect(link.flight.done * heavyMs).toBeGreaterThan(8_000);
+});
+
+test("occasional quick writes do not open the window for a batch of slow ones", () => {
+  const link = pipeline(1);
+  link.burst(200, DELETE);
+  expect(link.burst(100, DELETE)).toBe(100);
+  for (let n = 0; n < 14; n++) link.burst(1, DELETE);
+  expect(link.burst(100, DELETE)).toBeLessThan(4);
+});
+
 test("quick range deletes fill their window, however slow commits are", () => {
   const link = pipeline(1);
   link.model.distanceMs = 200;
   link.flood(256, DELETE);
-  link.loop.advance(800);
+  link.loop.advance(1_400);
   expect(link.flight.now).toBe(100);
 });
 

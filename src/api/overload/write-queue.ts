@@ -1,8 +1,9 @@
 /**
  * Queues expensive writes while a window that they need is full, and serves their clients
  * round-robin. A client that sends a thousand writes therefore delays mainly itself. Each window
- * has a lane, so that one client's large values do not hold up another client's range deletes. All
- * queued calls of a connection are in the same lane, which keeps their order.
+ * has a lane, so that large values do not hold up other clients' range deletes. A connection stays
+ * in its lane while it has queued calls, which keeps their order, so a connection that sends both
+ * kinds can still hold up either lane.
  *
  * A write stays in its windows until it has a response, so a call that waits for other clients must
  * need no window. Such a call is queued only behind an earlier write of its connection, and starts
@@ -24,7 +25,7 @@ const CALL_BYTES = 4 * 1024;
 const EXPIRY_SLACK_MS = 100;
 
 /**
- * The CPU time of a write that was applied. A write that was `rejected` never reached the log, so
+ * The time that it took to apply a write. A write that was `rejected` never reached the log, so
  * it says nothing about replication.
  */
 export type Ending = { readonly applyMs: number } | "timedOut" | "rejected";
@@ -87,7 +88,8 @@ export class WriteQueue {
   run(write: Write): void {
     const [large, heavy] = [this.#large, this.#heavy];
     const lane = this.#laneOf(write.source) ?? (write.largeBytes > 0 ? large : heavy);
-    if (lane.size === 0 && this.#hasRoom(write)) {
+    const isLaneFree = lane.size === 0 && !this.#takesFrom(lane === large ? heavy : large, write);
+    if (isLaneFree && this.#hasRoom(write)) {
       this.#start(write);
       return;
     }
@@ -126,7 +128,7 @@ export class WriteQueue {
 
   #hasRoom({ largeBytes, isHeavy }: Write): boolean {
     const { maxRunningCallBytes, maxRunningCalls } = this.#limits;
-    if (isHeavy && !this.#work.hasRoom(maxRunningCalls)) return false;
+    if (isHeavy && !this.#work.hasRoom(maxRunningCalls, this.#distanceMs())) return false;
     return largeBytes === 0 || this.#bytes.hasRoom(largeBytes, maxRunningCallBytes);
   }
 
@@ -136,17 +138,19 @@ export class WriteQueue {
       return;
     }
     // The distance is measured on demand, and should be known when the write has been delivered.
-    if (write.largeBytes > 0) this.#distanceMs();
-    if (write.isHeavy) this.#work.enter();
-    const flight = this.#bytes.enter(write.largeBytes, this.#clock.monotonicMs());
+    this.#distanceMs();
+    const startedMs = this.#clock.monotonicMs();
+    if (write.isHeavy) this.#work.enter(startedMs);
+    const flight = this.#bytes.enter(write.largeBytes, startedMs);
     const link = this.#running.add({ write, flight });
     write.start(ending => {
       if (!this.#running.remove(link)) return;
       this.#leave(link.value);
+      const nowMs = this.#clock.monotonicMs();
       const isApplied = typeof ending === "object";
-      if (isApplied && write.isHeavy) this.#work.measure(ending.applyMs);
+      if (isApplied && write.isHeavy) this.#work.measure(ending.applyMs, nowMs);
       if (ending !== "rejected" && write.largeBytes > 0)
-        this.#bytes.measure(flight, isApplied, this.#clock.monotonicMs(), this.#distanceMs());
+        this.#bytes.measure(flight, isApplied, nowMs, this.#distanceMs());
       this.#startNext();
     });
   }
@@ -173,7 +177,19 @@ export class WriteQueue {
   }
 
   #readyLane(): Lane | undefined {
-    return this.#lanes.find(lane => lane.size > 0 && this.#hasRoom(lane.peek() as Write));
+    const [first, second] = this.#lanes;
+    const [head, next] = [first.peek(), second.peek()];
+    if (head !== undefined && this.#hasRoom(head)) return first;
+    const isReady = next !== undefined && this.#hasRoom(next) && !this.#takesFrom(first, next);
+    return isReady ? second : undefined;
+  }
+
+  /**
+   * Whether the write needs the window of another lane that has writes waiting. That window must be
+   * left to drain, or a write that needs both windows might never find room in both at once.
+   */
+  #takesFrom(lane: Lane, { largeBytes, isHeavy }: Write): boolean {
+    return lane.size > 0 && (lane === this.#large ? largeBytes > 0 : isHeavy);
   }
 
   /** Starts the calls of a connection that waited only for a write that has left the queue. */

@@ -8,6 +8,9 @@
 const QUEUE_MS = 30;
 /** A factor above 1 lets the window grow quickly even if the distance is large. */
 const DISTANCE_GAIN = 1.5;
+/** The `WorkWindow` begins with this many writes, and again after this long without load. */
+const FIRST_WRITES = 2;
+const FORGET_AFTER_MS = 30_000;
 
 /** One write's share of the `ByteWindow`. */
 export interface Flight {
@@ -57,19 +60,25 @@ export class ByteWindow {
 }
 
 /**
- * Holds as many heavy writes as a node applies in `QUEUE_MS` of CPU time. No wait for the network
- * or a disk is part of that time.
+ * Holds as many heavy writes as a node applies during one commit and `QUEUE_MS`. The cost of a
+ * write is known only afterwards, so the window also grows only while it is in use.
  */
 export class WorkWindow {
-  /** A moving average. Two writes fit until their cost is known. */
-  #applyMs = QUEUE_MS / 2;
+  /** A moving average of the time to apply a write. */
+  #applyMs = 0;
+  #writes = FIRST_WRITES;
+  #usedMs = 0;
   #inFlight = 0;
 
-  hasRoom(maxWrites: number): boolean {
-    return this.#inFlight < maxWrites && this.#inFlight * this.#applyMs < QUEUE_MS;
+  hasRoom(maxWrites: number, distanceMs: number): boolean {
+    // Each of the four measurements in a distance can include the wait for a write being applied.
+    const budgetMs = QUEUE_MS + Math.max(0, distanceMs - 4 * this.#applyMs);
+    const inFlight = this.#inFlight;
+    return inFlight < Math.min(maxWrites, this.#writes) && inFlight * this.#applyMs < budgetMs;
   }
 
-  enter(): void {
+  enter(nowMs: number): void {
+    if (nowMs - this.#usedMs > FORGET_AFTER_MS) this.#writes = FIRST_WRITES;
     this.#inFlight++;
   }
 
@@ -77,7 +86,11 @@ export class WorkWindow {
     this.#inFlight--;
   }
 
-  measure(applyMs: number): void {
+  /** Call this method after `leave`, for a write that was applied. */
+  measure(applyMs: number, nowMs: number): void {
     this.#applyMs += (applyMs - this.#applyMs) / 4;
+    if (2 * (this.#inFlight + 1) < this.#writes) return;
+    this.#writes++;
+    this.#usedMs = nowMs;
   }
 }

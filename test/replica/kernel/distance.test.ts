@@ -5,7 +5,12 @@ import { Distance, type DistancePorts } from "../../../src/replica/kernel/clock/
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
 /** Node 1 measures nodes 2 and 3, which vote, and the standby 4. Null is a node that is down. */
-function measuring(leader: number, two: number | null, three: number, syncsMs = [0, 0, 0]) {
+function measuring(
+  leader: number,
+  two: number | null,
+  three: number,
+  syncsMs: (number | null)[] = [0, 0, 0],
+) {
   const loop = new VirtualEventLoop();
   const roundTripsMs = [0, 0, two, three, 100];
   let probes = 0;
@@ -20,7 +25,9 @@ function measuring(leader: number, two: number | null, three: number, syncsMs = 
       call(id: number, _method: unknown, request: string, done: (reply: unknown) => void) {
         if (request === "now") probes++;
         const ms = roundTripsMs[id] ?? null;
-        loop.after(ms ?? 5_000, () => done(ms === null ? null : syncsMs[id - 1]));
+        loop.after(ms ?? 5_000, () =>
+          done(ms === null || request === "now" ? ms : syncsMs[id - 1]),
+        );
       },
     },
     time: { nowMs: () => loop.monotonicMs() },
@@ -42,6 +49,7 @@ test.each([
   ["also the way to the leader on a follower", 2, 10, 40, [0, 0, 0], 50],
   ["two syncs of the fastest majority", 1, 2, 2, [1, 90, 10], 22],
   ["the slow disk if the other member is down", 1, null, 2, [1, 1, 40], 82],
+  ["the disks of an older release as slow", 1, 2, 2, [1, null, null], 202],
   ["at most a fifth of the election timeout for each part", 2, 400, 400, [400, 400, 400], 400],
 ])("counts %s", (_, leader, two, three, syncsMs, expected) => {
   expect(measuring(leader, two, three, syncsMs).after(6_000)).toBe(expected);

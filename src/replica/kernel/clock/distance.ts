@@ -38,7 +38,7 @@ export interface DistancePorts {
 
 interface Voter {
   readonly roundTrip: RecentMinimum;
-  /** Null if the voter did not answer the last request. */
+  /** Null if the voter is down. A release that does not report its disk counts as slow. */
   syncMs: number | null;
 }
 
@@ -87,9 +87,10 @@ export class Distance {
       // Older releases answer this request too. The time in its reply is not needed.
       rpc.call(id, WALL_CLOCK, "now", reply => {
         if (reply !== null) voter.roundTrip.add(time.nowMs() - sentMs, time.nowMs());
+        voter.syncMs = reply === null ? null : (voter.syncMs ?? Number.POSITIVE_INFINITY);
       });
       rpc.call(id, SYNC_TIME, "sync", syncMs => {
-        voter.syncMs = syncMs;
+        voter.syncMs = syncMs ?? voter.syncMs;
       });
     }
   }
