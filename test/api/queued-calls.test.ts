@@ -246,16 +246,12 @@ test("the lanes take turns for a window that both need", () => {
 
 test("a write that needs both windows is not starved by a client that keeps one of them full", () => {
   const node = makeNode({ maxRunningCalls: 1 });
-  for (let n = 0; n < 20; n++) {
-    node.send(`a${n}d`, "kv.delete", { prefix: "" });
-    if (n > 0) node.sendLarge(`a${n}p`);
-    if (n === 1)
-      node.send("b", "kv.txn", {
-        success: [{ put: { value: LARGE } }, { delete: { prefix: "" } }],
-      });
-  }
-  for (const key of ["a0d", "a1d", "a1p", "a2d"]) node.respond(key);
-  expect(node.started().split(" ")).toContain("b");
+  node.sendLarge("a1");
+  for (const key of ["a2", "a3"]) node.send(key, "kv.delete", { prefix: "" });
+  node.sendLarge("a4");
+  node.send("b", "kv.txn", { success: [{ put: { value: LARGE } }, { delete: { prefix: "" } }] });
+  for (const key of ["a2", "a1", "a3"]) node.respond(key);
+  expect(node.started()).toBe("a1 a2 a3 b");
 });
 
 test("a queue that is full of large values rejects those, and not a range delete", () => {

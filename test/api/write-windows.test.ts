@@ -116,6 +116,14 @@ test.each([
   expect(link.flight.done * heavyMs).toBeGreaterThan(8_000);
 });
 
+test("slow writes that delay the probes do not pass for distance", () => {
+  const link = pipeline(120);
+  Object.assign(link.model, { distanceMs: 1, heavyMs: 40 });
+  link.flood(128, DELETE);
+  link.loop.advance(5_000);
+  expect(link.flight.now).toBe(1);
+});
+
 test("occasional quick writes do not open the window for a batch of slow ones", () => {
   const link = pipeline(1);
   link.burst(200, DELETE);

@@ -88,8 +88,7 @@ export class WriteQueue {
   run(write: Write): void {
     const [large, heavy] = [this.#large, this.#heavy];
     const lane = this.#laneOf(write.source) ?? (write.largeBytes > 0 ? large : heavy);
-    const isLaneFree = lane.size === 0 && !this.#takesFrom(lane === large ? heavy : large, write);
-    if (isLaneFree && this.#hasRoom(write)) {
+    if (lane.size === 0 && this.#hasRoom(write)) {
       this.#start(write);
       return;
     }
