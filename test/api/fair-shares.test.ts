@@ -355,6 +355,9 @@ describe("expensive calls", () => {
       isOnlyLarge: true,
     });
     expect(isCostly("kv.range", { prefix: "u/" })).toBe(true);
+    // etcd's `Unlock` begins with this read.
+    expect(isCostly("kv.range", { key: "a" })).toBe(false);
+    expect(isCostly("kv.range", { key: "a", toEnd: true })).toBe(true);
     expect(isCostly("kv.get", { key: "a", revision: 5 })).toBe(true);
     expect(isCostly("kv.delete", { prefix: "" })).toBe(true);
     expect(isCostly("kv.delete", { key: "a" })).toBe(false);

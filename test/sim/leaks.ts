@@ -2,6 +2,7 @@
  * The most that a cluster without clients may keep: its own links and two snapshots per node. In a
  * run without faults, the log since the older snapshot has a bound too.
  */
+import type { ReplicaCore } from "../../src/replica/kernel/core.js";
 import type { SimCluster } from "./cluster.js";
 import type { SimNode } from "./node.js";
 
@@ -42,6 +43,8 @@ export function leaksOf({ members: nodes, network, truth }: SimCluster): string[
     if (snapshots > MAX_SNAPSHOTS) leaks.push(`${snapshots} snapshots of ${name}`);
     const parts = countFiles(node, /snapshot-.*\.part$/);
     if (parts > 0) leaks.push(`${parts} snapshots of ${name} that were begun and left`);
+    const { reads } = (node.replica?.internals ?? {}) as Partial<ReplicaCore>;
+    if (reads?.expensive.reservedBytes) leaks.push(`memory that reads of ${name} have reserved`);
     const excess = truth.isCalm ? excessLogOf(node) : null;
     if (excess !== null) leaks.push(excess);
   }

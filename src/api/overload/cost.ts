@@ -117,7 +117,7 @@ const searches = (params: Params): boolean =>
  * queue is usually short, and the read must then count as cheap.
  */
 const isLongRange = (params: Params, keysIn: KeysIn): boolean =>
-  isLongPage(params) ||
+  (isLongPage(params) && (params.key === undefined || isRange(params))) ||
   params.revision !== undefined ||
   (searches(params) && keysIn(params) > SMALL);
 

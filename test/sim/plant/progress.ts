@@ -19,6 +19,7 @@ export const PROGRESS: readonly Bug[] = [
     replace: ";",
     withinSeeds: 20,
     why: "the node's later listings are queued until they expire",
+    by: /have reserved/,
   },
   {
     name: "progress: waits and streams use up a connection's calls",

@@ -47,6 +47,10 @@ export class ExpensiveReads {
     return this.#queue.size;
   }
 
+  get reservedBytes(): number {
+    return this.#reservedBytes;
+  }
+
   oldestWaitMs(nowMs: number): number {
     return this.#queue.oldestWaitMs(nowMs);
   }
