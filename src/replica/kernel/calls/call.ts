@@ -13,6 +13,7 @@ import {
 import type { Command, CommandResult, Refusal } from "../../../state/index.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
+import { bytesOfParams } from "../gate/room.js";
 import { denialOfCall, failureFor } from "../permissions/authorize.js";
 import { UNKNOWN } from "../permissions/caller.js";
 import type { PermissionCheck } from "../permissions/operation-permissions.js";
@@ -27,6 +28,8 @@ import type { OutboxItem, Recipient } from "./outbox.js";
 
 /** A response that takes less time than this to encode counts as small. */
 const SMALL_MS = 0.05;
+/** Smaller requests are limited by their number. */
+const LARGE_BYTES = 16 * 1024;
 
 export class PendingCall<Name extends OperationName> implements Call, OutboxItem {
   readonly core: ReplicaCore;
@@ -66,6 +69,12 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
 
   get answered(): boolean {
     return this.#outcome !== null;
+  }
+
+  /** See `ReadTask.largeBytes`. A plain read has no values, so it is not measured. */
+  get largeBytes(): number {
+    const bytes = OPERATION_KINDS[this.operation] === "write" ? bytesOfParams(this.params) : 0;
+    return bytes > LARGE_BYTES ? bytes : 0;
   }
 
   /** A read is checked against the permissions that were in force when it ran. */
@@ -217,11 +226,12 @@ export function writing<Name extends OperationName>(
 }
 
 type Fallible = Pick<PendingCall<"kv.get">, "core" | "fail"> &
-  Partial<Pick<PendingCall<"kv.get">, "postpones" | "expensive">>;
+  Partial<Pick<PendingCall<"kv.get">, "postpones" | "expensive" | "largeBytes">>;
 
 class Read implements ReadTask {
   readonly isLong: boolean;
   readonly expensive: ExpensiveCall | null;
+  readonly largeBytes: number;
   readonly #call: Fallible;
   readonly #read: () => void;
 
@@ -230,6 +240,7 @@ class Read implements ReadTask {
     this.#read = read;
     this.isLong = isLong;
     this.expensive = call.expensive ?? null;
+    this.largeBytes = call.largeBytes ?? 0;
   }
 
   run(): void {
