@@ -134,12 +134,7 @@ async function bundle(
     logLevel: "warn",
     plugins: [programPaths, withoutCompilers, ...plugins],
     define: { HOLDFAST_COMMIT: JSON.stringify(commit()), ...define },
-    resolve: {
-      conditions,
-      // Use the plain JavaScript entry, because the Node entry loads a native addon that is not
-      // bundled.
-      alias: [{ find: /^msgpackr$/, replacement: join(ROOT, "node_modules/msgpackr/index.js") }],
-    },
+    resolve: { conditions },
     ssr: {
       target: platform === "browser" ? "webworker" : "node",
       noExternal: true,

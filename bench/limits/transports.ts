@@ -5,7 +5,7 @@
 import { once } from "node:events";
 import { connect } from "node:http2";
 import { setImmediate } from "node:timers/promises";
-import { Packr } from "msgpackr";
+import { Packr } from "msgpackr/pack";
 import { WebSocket } from "ws";
 import { framed } from "../mixed/grpc.js";
 import { eachStatus, openRaw } from "../mixed/raw-http.js";

@@ -4,7 +4,7 @@
  */
 import { createServer, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import { Packr } from "msgpackr";
+import { Packr } from "msgpackr/pack";
 import { type WebSocket, WebSocketServer } from "ws";
 import { type Fields, healthyAnswer } from "./healthy-answer.js";
 import { isWrite, WireRules } from "./wire-rules.js";

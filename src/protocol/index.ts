@@ -2,6 +2,14 @@
  * holdfast-protocol: the definitions shared by nodes and clients. This entry point loads no
  * library; the schemas are in the sub-path `holdfast-protocol/schemas`, which loads TypeBox.
  */
+export {
+  BYTE_ORDER_MARK,
+  isContent,
+  MARK_BYTES,
+  MAX_EXACT_BYTES,
+  takesGrantKey,
+  withoutMark,
+} from "./byte-order-mark.js";
 export { COMMAND_FAMILIES } from "./command-families.js";
 export { durationWarning, formatDuration, parseDuration } from "./durations.js";
 export { CLIENT_PORT, DEFAULT_ENDPOINTS, type Endpoint, parseEndpoint } from "./endpoints.js";
@@ -20,6 +28,7 @@ export { LIMITS } from "./limits.js";
 export { lockOfKey } from "./lock-keys.js";
 export { applyMask } from "./mask.js";
 export { msgpackProblem } from "./msgpack.js";
+export { unpackMarked } from "./msgpack-marks.js";
 export {
   OPERATION_TABLE,
   type OperationKind,

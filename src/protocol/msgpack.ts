@@ -3,6 +3,7 @@
  * nesting never reach the decoder. msgpackr would decode extension types as records, dates or
  * bundles.
  */
+import { MAX_EXACT_BYTES } from "./byte-order-mark.js";
 
 const MAX_DEPTH = 64;
 
@@ -27,11 +28,13 @@ const ENDS_EARLY = "the frame ends within a value";
  *
  * `texts` receives the offset of each string with a length field of 16 or 32 bits that is followed
  * by an even number of items in its container. In a map, these are the values and never the keys.
+ * `marked` receives the offset of each string whose byte order mark a decoder may remove.
  */
 export function msgpackProblem(
   frame: Uint8Array,
   onItem?: (end: number, values: number) => void,
   texts?: number[],
+  marked?: number[],
 ): string | null {
   const open: number[] = [];
   let left = 1;
@@ -66,6 +69,8 @@ export function msgpackProblem(
       const length = lengthAt(frame, at, width);
       if ((type === 0xda || type === 0xdb) && left % 2 === 0 && open.length > 0)
         texts?.push(at - 1);
+      if (type >= 0xd9 && type <= 0xdb && length > MAX_EXACT_BYTES && hasMark(frame, at + width))
+        marked?.push(at - 1);
       at += width;
       if (type >= 0xde) items = length * 2;
       else if (type >= 0xdc) items = length;
@@ -82,7 +87,10 @@ export function msgpackProblem(
   }
 }
 
-function lengthAt(frame: Uint8Array, at: number, width: number): number {
+const hasMark = (frame: Uint8Array, at: number): boolean =>
+  frame[at] === 0xef && frame[at + 1] === 0xbb && frame[at + 2] === 0xbf;
+
+export function lengthAt(frame: Uint8Array, at: number, width: number): number {
   let length = 0;
   // A width of eight bytes is the payload of a 64-bit number, so it is not read as a length.
   for (let offset = 0; offset < width && width <= 4; offset += 1)

@@ -17,6 +17,7 @@ const OF_CLIENTS: readonly string[] = [
   "COMMAND",
   "DISCOVER",
   "PREFERRED_ENDPOINTS",
+  "EXACT_NAMES",
   "ENDPOINTS",
   "FENCING_TOKEN",
   "HEARTBEAT_URL",

@@ -108,7 +108,8 @@ const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OW
 /** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
 export function connectAs(owner: string): PageClient {
   const options = { ...(owner === "" ? {} : { owner }), ...credentials };
-  return connectOver(platformFor(current), current, { ...options, quiet: true });
+  // The names in the UI's requests come from the node, and must mean the same objects.
+  return connectOver(platformFor(current), current, { ...options, quiet: true, exactNames: true });
 }
 
 /** Creates a separate client for a login or a logout, which the caller must close. */

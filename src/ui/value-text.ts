@@ -1,4 +1,5 @@
 /** Formats the value of an item or a key, which can be JSON, other text or bytes. */
+import { withoutMark } from "holdfast-protocol";
 import { plainText, toHex } from "./words.js";
 
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|[^\s"{}[\],:]+/g;
@@ -9,7 +10,7 @@ const BYTES_PER_LINE = 16;
 
 function isJson(text: string): boolean {
   try {
-    JSON.parse(text);
+    JSON.parse(withoutMark(text));
     return true;
   } catch {
     return false;

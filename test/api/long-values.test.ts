@@ -39,11 +39,11 @@ test("long text becomes the same parameters in any position", () => {
   }
 });
 
-test("a long value is not decoded, unless a decoder might change it", () => {
+test("a long value is not decoded, unless its frame contains a byte order mark", () => {
   const decoded = (value: string) => decodeRequests(Buffer.from(encodeMsgpack({ value })));
   const value = "€".repeat(200);
   expect(decoded(value)).toEqual({ value: Buffer.from(value) });
-  expect(decoded(`\ufeff${value}`)).toEqual({ value: expect.any(String) });
+  expect(decoded(`\ufeff${value}`)).toEqual({ value: `\ufeff${value}` });
 });
 
 test("bytes and text are converted correctly at every threshold", () => {

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { DEFAULT_ENDPOINTS, ERRORS, type ErrorCode, isErrorCode } from "holdfast-protocol";
-import { pack } from "msgpackr";
+import { pack } from "msgpackr/pack";
 import { describe, expect, test, vi } from "vitest";
 import { webSocketUrls } from "../../clients/typescript/core/connection/connect-arguments.js";
 import * as errors from "../../clients/typescript/core/errors.js";

@@ -60,6 +60,8 @@ function judgeRelative(path: string, specifier: string): string | null {
 function judgePackage(from: string | null, specifier: string): string | null {
   const name = packageOf(specifier);
   const workspace = WORKSPACES[name];
+  // The main entry loads a native decoder for the whole process, which the bundles do not contain.
+  if (specifier === "msgpackr") return "import msgpackr/pack, whose decoder is the shipped one";
   if (from === null) return null;
   if (workspace !== undefined) {
     const light = from.startsWith("clients/") || from === "src/cli";

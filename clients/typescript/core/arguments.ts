@@ -99,3 +99,9 @@ function errorOfOption(name: string, known: Options): HoldfastError {
   const message = `unknown option ${name}; known options: ${[...known].join(", ")}`;
   return new HoldfastError({ code: "UNKNOWN_FIELD", message, details: { field: name } });
 }
+
+/** Reads a setting such as "true", "0" or "Off". Returns null for other text. */
+export function switchOf(text: string): boolean | null {
+  if (/^(true|1|yes|on)$/i.test(text.trim())) return true;
+  return /^(false|0|no|off|)$/i.test(text.trim()) ? false : null;
+}

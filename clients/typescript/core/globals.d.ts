@@ -25,5 +25,6 @@ declare class TextEncoder {
 declare function btoa(bytes: string): string;
 
 declare class TextDecoder {
+  constructor(encoding?: string, options?: { readonly ignoreBOM?: boolean });
   decode(bytes: Uint8Array): string;
 }

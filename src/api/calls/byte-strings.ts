@@ -3,8 +3,9 @@
  * text becomes the byte string of its UTF-8 encoding and binary data becomes the byte string of its
  * bytes. Responses are converted back. Most values need no change and are not copied.
  */
-import { BYTE_FIELDS } from "holdfast-protocol";
+import { BYTE_FIELDS, isContent, MARK_BYTES, MAX_EXACT_BYTES } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
+import type { OnMarkedName } from "./marked-names.js";
 
 /**
  * Selects the encoding of values that are not plain text. With `json`, bytes that are not UTF-8
@@ -92,9 +93,11 @@ const VALUE_BYTES = 16;
 export class FieldCodec {
   readonly #bytes: Bytes;
   readonly #json: boolean;
+  readonly #onMarkedName: OnMarkedName | undefined;
   #encodedBytes = 0;
 
-  constructor(bytes: Bytes, spelling: Spelling) {
+  constructor(bytes: Bytes, spelling: Spelling, onMarkedName?: OnMarkedName) {
+    this.#onMarkedName = onMarkedName;
     this.#bytes = bytes;
     this.#json = spelling === "json";
   }
@@ -102,6 +105,15 @@ export class FieldCodec {
   /** Returns the byte string of the UTF-8 encoding of `text`. */
   asByteString(text: string): string {
     return isAscii(text) ? text : this.#bytes.utf8Encode(text);
+  }
+
+  /** See byte-order-mark.ts in the protocol for why some names lose their mark. */
+  #parameterOf(field: string, text: string): string {
+    const bytes = this.asByteString(text);
+    if (!bytes.startsWith(MARK_BYTES) || isContent(field)) return bytes;
+    this.#onMarkedName?.(field, text);
+    if (this.#json || bytes.length <= MAX_EXACT_BYTES) return bytes;
+    return this.asByteString(text.slice(1));
   }
 
   /** Decodes `bytes` as UTF-8. Returns null if they are not valid UTF-8. */
@@ -125,7 +137,7 @@ export class FieldCodec {
       const value = params[field];
       if (typeof value === "string") {
         if (this.#json && field.endsWith(BASE64_SUFFIX)) this.#takeBase64(params, field, value);
-        else if (!isAscii(value)) params[field] = this.#bytes.utf8Encode(value);
+        else if (!isAscii(value)) params[field] = this.#parameterOf(field, value);
       } else if (value instanceof Uint8Array) {
         if (BYTES.has(field)) params[field] = bytesOf(value);
       } else if (Array.isArray(value)) {
@@ -141,7 +153,8 @@ export class FieldCodec {
   #decodeLabels(labels: Fields): void {
     for (const name of Object.keys(labels)) {
       const value = labels[name];
-      if (typeof value === "string" && !isAscii(value)) labels[name] = this.asByteString(value);
+      if (typeof value === "string" && !isAscii(value))
+        labels[name] = this.#parameterOf("labels", value);
     }
   }
 
@@ -150,7 +163,7 @@ export class FieldCodec {
     const plain = this.#json ? plainOf(field) : null;
     items.forEach((item, at) => {
       if (typeof item === "string")
-        items[at] = plain === null ? this.asByteString(item) : fromBase64(field, item);
+        items[at] = plain === null ? this.#parameterOf(field, item) : fromBase64(field, item);
       else if (item instanceof Uint8Array) {
         if (BYTES.has(field)) items[at] = bytesOf(item);
       } else if (Array.isArray(item)) this.#decodeArray({}, "", item, depth + 1);

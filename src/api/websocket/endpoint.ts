@@ -20,7 +20,7 @@ import type { ClientSource } from "../../transport/fairness/source.js";
 import { limitMemory, QUEUED_BYTES } from "../../transport/internals/ws-receiver.js";
 import { unmaskWith } from "../../transport/internals/ws-unmask.js";
 import { release } from "../../transport/memory/release.js";
-import { FieldCodec, type Spelling } from "../calls/byte-strings.js";
+import type { FieldCodec, Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
 import { rejectOnSocket, webSocketSource } from "../http/socket.js";
@@ -87,7 +87,7 @@ export class WebSocketEndpoint {
     const session = (codec: FieldCodec): SessionContext => ({ ...context, codec });
     this.#sessions = {
       json: session(context.jsonCodec),
-      msgpack: session(new FieldCodec(context.bytes, "msgpack")),
+      msgpack: session(context.msgpackCodec),
     };
     this.#liveness = new Liveness(context.clock, () => this.#dismissFromStandby());
   }

@@ -12,7 +12,6 @@ const LONG_BYTES = 512;
 const TEXT_16 = 0xda;
 /** The difference between the types of text and binary data whose lengths have the same width. */
 const TEXT_TO_BINARY = 0xc5 - TEXT_16;
-const BYTE_ORDER_MARK = 0xef_bb_bf;
 
 /**
  * Returns the result of `decode`, in which long values are views of `frame`. `texts` contains
@@ -26,8 +25,8 @@ export function withValuesAsBytes<T>(frame: Buffer, texts: readonly number[], de
     const length = frame.readUIntBE(at + 1, width);
     if (length < LONG_BYTES) continue;
     const text = frame.subarray(at + 1 + width, at + 1 + width + length);
-    // Decoding changes these two kinds of text, and the stored value must not depend on the path.
-    if (!isUtf8(text) || text.readUIntBE(0, 3) === BYTE_ORDER_MARK) continue;
+    // Decoding changes invalid text, and the stored value must not depend on the path.
+    if (!isUtf8(text)) continue;
     frame[at] = type + TEXT_TO_BINARY;
     retyped.set(text.byteOffset, at);
   }

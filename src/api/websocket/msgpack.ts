@@ -2,8 +2,8 @@
  * Encodes and decodes msgpack for clients, using msgpackr. Each frame is checked before it is
  * decoded. Integers are always encoded as integers, and an int64 is decoded as a number.
  */
-import { msgpackProblem } from "holdfast-protocol";
-import { Packr, RESERVE_START_SPACE } from "msgpackr";
+import { msgpackProblem, unpackMarked } from "holdfast-protocol";
+import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
 import { withValuesAsBytes } from "./long-values.js";
 
 /** An invalid frame. The connection is closed. */
@@ -22,16 +22,19 @@ const packr = new Packr({
 
 /** Decodes `frame`. Throws only {@link DecodeError}. Binary values are views of `frame`. */
 export function decodeMsgpack(frame: Uint8Array): unknown {
-  const problem = msgpackProblem(frame);
+  const marked: number[] = [];
+  const problem = msgpackProblem(frame, undefined, undefined, marked);
   if (problem !== null) throw new DecodeError(problem);
-  return unpack(frame);
+  return marked.length === 0 ? unpack(frame) : unpackMarked(frame, marked, unpack);
 }
 
 /** Like `decodeMsgpack`, but returns long text values as bytes. */
 export function decodeRequests(frame: Buffer): unknown {
   const texts: number[] = [];
-  const problem = msgpackProblem(frame, undefined, texts);
+  const marked: number[] = [];
+  const problem = msgpackProblem(frame, undefined, texts, marked);
   if (problem !== null) throw new DecodeError(problem);
+  if (marked.length > 0) return unpackMarked(frame, marked, unpack);
   return texts.length === 0 ? unpack(frame) : withValuesAsBytes(frame, texts, () => unpack(frame));
 }
 

@@ -16,7 +16,7 @@ import { describeEnd } from "./who.js";
  * with the library's keys.
  */
 const keyText = (key: string | Uint8Array): string =>
-  typeof key === "string" ? key : new TextDecoder().decode(key);
+  typeof key === "string" ? key : Buffer.from(key).toString();
 
 interface AskOptions extends CommonOptions {
   readonly reason?: string;

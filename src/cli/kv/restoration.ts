@@ -31,7 +31,9 @@ export class Restoration {
 
   async #put(client: Client, record: KeyValue): Promise<void> {
     try {
-      await client.call("kv.put", { key: record.key, value: record.value, prevExist: false });
+      // As text, a long key could lose its byte order mark.
+      const key = Buffer.from(record.key);
+      await client.call("kv.put", { key, value: record.value, prevExist: false });
       this.restored += 1;
     } catch (error) {
       const known = error instanceof HoldfastError ? error : null;

@@ -4,7 +4,7 @@
  * specified under "Discovering members" in docs/internals/client-rules.md.
  */
 import { parseEndpoint } from "holdfast-protocol";
-import { invalid, listFrom } from "../arguments.js";
+import { invalid, listFrom, switchOf } from "../arguments.js";
 import type { TlsFacts } from "../platform.js";
 import {
   type Host,
@@ -41,17 +41,15 @@ export function parseAddress(text: string): Address | null {
 }
 
 const EXPECTED = "true, false, or hosts such as 10.0.0.0/24,*.db.example";
-const ON = /^(true|1|yes|on)$/i;
-const OFF = /^(false|0|no|off|)$/i;
 
 /**
  * Parses the `discover` option into the hosts that it lists, which are none for `true`. Returns null
  * if discovery is off. Throws `INVALID_PARAMETER`.
  */
 export function parseDiscover(option: unknown): readonly HostPattern[] | null {
-  if (option === undefined || option === false) return null;
-  if (option === true || (typeof option === "string" && ON.test(option.trim()))) return [];
-  if (typeof option === "string" && OFF.test(option.trim())) return null;
+  if (option === undefined) return null;
+  const isOn = typeof option === "string" ? switchOf(option) : option;
+  if (typeof isOn === "boolean") return isOn ? [] : null;
   const texts = listFrom("discover", option as string, EXPECTED)
     .flatMap(text => text.split(/[,\s]+/))
     .filter(text => text !== "");

@@ -1,4 +1,5 @@
 /** The service registry. Each instance is one key, attached to the lease of its registration. */
+import { withoutMark } from "holdfast-protocol";
 import { callOptions, checkOptions, invalid } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
 import type { ClientContext } from "../context.js";
@@ -115,7 +116,8 @@ function memberOf<T>(map: LiveMap, id: string): Member<T> | null {
   const entry = map.entry(id);
   if (entry === undefined || id.includes("/")) return null;
   try {
-    return { id, value: JSON.parse(entry.value) as T, createRevision: entry.createRevision };
+    const value = JSON.parse(withoutMark(entry.value)) as T;
+    return { id, value, createRevision: entry.createRevision };
   } catch {
     return null;
   }

@@ -2,8 +2,8 @@
  * Encodes frames as msgpack, and validates and decodes received frames. Integers of 2^32 and above
  * are int64 on the wire and numbers in JavaScript. Undefined fields are omitted.
  */
-import { msgpackProblem } from "holdfast-protocol";
-import { Packr } from "msgpackr";
+import { msgpackProblem, unpackMarked } from "holdfast-protocol";
+import { Packr } from "msgpackr/pack";
 import { wellFormed } from "./text.js";
 
 /** An invalid frame. The connection cannot be used any more. */
@@ -176,13 +176,16 @@ export function sizeOf(value: unknown): number {
   return bytes;
 }
 
+const unpack = (frame: Uint8Array): unknown => packr.unpack(frame);
+
 /** Decodes the messages in `frame`. Throws only {@link FrameError}. */
 export function decodeFrame(frame: Uint8Array): readonly unknown[] {
-  const problem = msgpackProblem(frame);
+  const marked: number[] = [];
+  const problem = msgpackProblem(frame, undefined, undefined, marked);
   if (problem !== null) throw new FrameError(problem);
   let messages: unknown;
   try {
-    messages = packr.unpack(frame);
+    messages = marked.length === 0 ? unpack(frame) : unpackMarked(frame, marked, unpack);
   } catch (error) {
     throw new FrameError(error instanceof Error ? error.message : "the frame cannot be decoded");
   }

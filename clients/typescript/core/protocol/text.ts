@@ -15,7 +15,7 @@ function textEncoder(): TextEncoder {
 }
 
 function textDecoder(): TextDecoder {
-  decoder ??= new TextDecoder();
+  decoder ??= new TextDecoder("utf-8", { ignoreBOM: true });
   return decoder;
 }
 
@@ -28,6 +28,12 @@ export type Value = string | Uint8Array;
 export function textOf(wire: unknown): string {
   if (typeof wire === "string") return wire;
   return wire instanceof Uint8Array ? textDecoder().decode(wire) : "";
+}
+
+/** Invalid bytes are decoded as U+FFFD, whose encoding always differs from them. */
+export function isUtf8(bytes: Uint8Array): boolean {
+  const again = bytesOf(textOf(bytes));
+  return again.length === bytes.length && again.every((byte, at) => byte === bytes[at]);
 }
 
 /** Truncates `text` to at most `bytes` bytes of UTF-8, at a character boundary. */

@@ -11,6 +11,7 @@ import type { Link } from "../connection/link.js";
 import type { HoldfastError } from "../errors.js";
 import type { Platform } from "../platform.js";
 import { encodeFrame, sizeOf } from "../protocol/codec.js";
+import { keepingMarks } from "../protocol/marks.js";
 import { type Call, KEEPALIVE } from "./call.js";
 import { notEncodable, tooLarge } from "./failures.js";
 import { WaitsInTransfer } from "./waits-in-transfer.js";
@@ -39,6 +40,8 @@ export interface OutboxOwner {
 }
 
 export class Outbox {
+  /** The option `exactNames`. */
+  hasExactNames = false;
   readonly #platform: Platform;
   readonly #link: Link;
   readonly #owner: OutboxOwner;
@@ -184,7 +187,7 @@ export class Outbox {
   #send(calls: readonly Call[], cancels: readonly number[]): void {
     const low = this.#owner.lowestId();
     const messages: object[] = calls.map(({ id, op, params: plain, labelled }, at) => {
-      const params = labelled ?? plain;
+      const params = keepingMarks(op, labelled ?? plain, this.hasExactNames);
       // Only the first request needs to carry `low`, the lowest unanswered request id.
       return at === 0 ? { id, op, params, low } : { id, op, params };
     });

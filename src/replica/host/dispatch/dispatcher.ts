@@ -12,6 +12,7 @@ import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { isCheckedOnlyOnce, leasesOf } from "../../kernel/permissions/operation-permissions.js";
 import type { ExpensiveCall } from "../../kernel/reads/expensive-reads.js";
 import { starting } from "../../kernel/results/failure.js";
+import { restoreMark } from "./marked-keys.js";
 import { OPERATIONS } from "./table.js";
 import { workingBytes } from "./working-bytes.js";
 
@@ -132,7 +133,10 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
     call.fail(unchecked);
     return;
   }
-  const run = (): void => OPERATIONS[operation].run(call, params);
+  const run = (): void => {
+    restoreMark(core.machine, operation, params as object);
+    OPERATIONS[operation].run(call, params);
+  };
   const { knownLease } = call.context;
   admit(call, knownLease === undefined ? run : () => withKnownLease(call, knownLease, run));
   if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;

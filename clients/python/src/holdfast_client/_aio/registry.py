@@ -243,7 +243,7 @@ class Members(HidesInternals):
             if entry is None or "/" in name:  # Nested keys belong to other services.
                 continue
             try:
-                value = json.loads(entry.value)
+                value = json.loads(entry.value.removeprefix("\ufeff"))
             except ValueError:
                 continue
             self._parsed[name] = Member(name, value, entry.create_revision)

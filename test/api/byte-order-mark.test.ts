@@ -1,0 +1,93 @@
+import fc from "fast-check";
+import { unpackMarked } from "holdfast-protocol";
+import { expect, test, vi } from "vitest";
+import { decodeFrame } from "../../clients/typescript/core/protocol/codec.js";
+import { keepingMarks } from "../../clients/typescript/core/protocol/marks.js";
+import { FieldCodec } from "../../src/api/calls/byte-strings.js";
+import { markedNameLog } from "../../src/api/calls/marked-names.js";
+import { decodeMsgpack, decodeRequests, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
+import { nodeBytes } from "../../src/server/ports/index.js";
+
+const LONG = `\ufeff${"x".repeat(62)}`;
+const SHORT = LONG.slice(0, -1);
+const asBytes = (text: string) => Buffer.from(text).toString("latin1");
+
+function received(params: object, codec = new FieldCodec(nodeBytes, "msgpack")) {
+  const decoded = decodeRequests(Buffer.from(encodeMsgpack(params))) as Record<string, unknown>;
+  codec.decode(decoded);
+  return decoded;
+}
+
+test("the node and the client decode every text exactly, beside binary data", () => {
+  const length = fc.constantFrom(0, 61, 62, 249, 250, 252, 253, 600, 65_530, 65_533);
+  const text = fc
+    .tuple(fc.constantFrom("", "\ufeff", "\ufeff\ufeff"), length)
+    .map(([start, count]) => start + "x".repeat(count));
+  const leaf = fc.oneof(text, fc.nat(), fc.constant(Buffer.from("\ufeffbinary")));
+  const message = fc.oneof(leaf, fc.array(leaf, { maxLength: 3 }), fc.record({ a: leaf, b: leaf }));
+  fc.assert(
+    fc.property(fc.array(message, { maxLength: 5 }), messages => {
+      for (const decode of [decodeMsgpack, decodeRequests, decodeFrame])
+        expect(decode(Buffer.from(encodeMsgpack(messages)))).toEqual(messages);
+    }),
+  );
+});
+
+test("a decoder that keeps marks gets the original frame", () => {
+  const frame = encodeMsgpack(LONG);
+  const exact = (bytes: Uint8Array) => Buffer.from(bytes.subarray(2)).toString();
+  expect(unpackMarked(frame, [0], exact)).toBe(LONG);
+});
+
+test("over msgpack, a long name loses one mark, and content keeps its mark", () => {
+  const [kept, lost] = [asBytes(LONG), LONG.slice(1)];
+  const params = { name: LONG, key: SHORT, names: [LONG], group: `\ufeff${LONG}`, error: LONG };
+  const items = [{ value: LONG, labels: { value: LONG } }];
+  expect(received({ ...params, items })).toEqual({
+    name: lost,
+    key: asBytes(SHORT),
+    names: [lost],
+    group: kept,
+    error: kept,
+    items: [{ value: kept, labels: { value: lost } }],
+  });
+  expect(received({ name: LONG }, new FieldCodec(nodeBytes, "json"))).toEqual({ name: kept });
+});
+
+test("with exact names, every parameter arrives as it was given", () => {
+  for (const text of [SHORT, LONG, `\ufeff${LONG}`]) {
+    const of = (one: string) => ({
+      key: one,
+      names: [one],
+      after: one,
+      error: one,
+      heldBy: { key: one },
+      items: [{ value: one, group: one, labels: { value: one, error: one } }],
+    });
+    for (const op of ["kv.put", "lock.release"])
+      expect(received(keepingMarks(op, of(text), true))).toEqual(of(asBytes(text)));
+  }
+});
+
+test("by default, the client sends values and the keys of grants as bytes, and names as text", () => {
+  const bytes = new Uint8Array(Buffer.from(LONG));
+  const params = { key: LONG, value: LONG, after: LONG, heldBy: { key: LONG } };
+  const exact = { value: bytes, after: bytes, heldBy: { key: bytes } };
+  expect(keepingMarks("kv.put", params, false)).toEqual({ key: LONG, ...exact });
+  expect(keepingMarks("slot.finish", params, false)).toEqual({ key: bytes, ...exact });
+  const plain = { key: "a", items: [{ value: SHORT }] };
+  expect(keepingMarks("kv.put", plain, true)).toBe(plain);
+});
+
+test("each marked name is logged once, up to a limit, and no secret or value is logged", () => {
+  const warn = vi.fn();
+  const codec = new FieldCodec(nodeBytes, "msgpack", markedNameLog({ warn }));
+  received(
+    { name: "\ufeffa", password: "\ufeffsecret", value: "\ufeffv", group: "b\ufeff" },
+    codec,
+  );
+  received({ name: "\ufeffa", key: `\ufeffa/${"7".padStart(20, "0")}` }, codec);
+  expect(warn.mock.calls.map(([fields]) => fields)).toEqual([{ parameter: "name", text: "a" }]);
+  received({ names: Array.from({ length: 50 }, (_, at) => `\ufeff${at}`) }, codec);
+  expect(warn).toHaveBeenCalledTimes(20);
+});
