@@ -15,6 +15,8 @@ type attempt struct {
 	stage    stage
 	overdue  bool
 	conn     *conn // nil until the welcome has arrived
+	// unconfirmedHost is the name whose earlier address is dialled in place of a lookup's result.
+	unconfirmedHost string
 
 	ctx    context.Context // done when the attempt is no longer pending
 	cancel context.CancelFunc
@@ -84,12 +86,18 @@ func (a *attempt) run() {
 		err = c.greet(a.ctx, cn)
 	}
 	c.locked(a.ctx, func() {
+		if a.unconfirmedHost != "" {
+			err = a.checkEarlierAddress(cn, err)
+		}
 		if err != nil {
 			a.s.fail(a, err)
 			return
 		}
 		a.conn, cn.attempt, cn = cn, a, nil
 		c.startReader(a.conn)
+		if a.unconfirmedHost != "" {
+			c.spawn(func() { c.confirmAddress(a.conn, a.unconfirmedHost, a.address) })
+		}
 		a.s.judge(a)
 	})
 	if cn != nil {
@@ -100,16 +108,12 @@ func (a *attempt) run() {
 // open connects to one address of the endpoint. TLS and the Host header still use the name.
 func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, error) {
 	c := a.s.c
-	if lookup := c.settings.lookup; lookup != nil {
+	if c.settings.lookup != nil {
 		c.locked(a.ctx, func() { a.begin(resolving) })
 		host, port, _ := net.SplitHostPort(address)
-		found, err := lookup(ctx, host)
+		resolved, err := a.resolve(ctx, host)
 		if err != nil {
 			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
-		}
-		var resolved []string
-		for _, ip := range found {
-			resolved = append(resolved, ip.String())
 		}
 		if len(resolved) > 0 {
 			c.locked(a.ctx, func() {

@@ -81,12 +81,15 @@ func Connect(options Options) (*Client, error) {
 	}
 	home := s.preferred[mathrand.N(len(s.preferred))]
 	c := &Client{
-		settings:  s,
-		id:        hex.EncodeToString(id[:]),
-		clock:     newClock(),
-		permits:   make(chan struct{}, maxInFlight),
-		calls:     callTable{open: map[int64]*call{}, low: 1},
-		link:      link{home: home, last: -1, failures: map[int]error{}},
+		settings: s,
+		id:       hex.EncodeToString(id[:]),
+		clock:    newClock(),
+		permits:  make(chan struct{}, maxInFlight),
+		calls:    callTable{open: map[int64]*call{}, low: 1},
+		link: link{
+			home: home, last: -1,
+			failures: map[int]error{}, known: map[int][]string{}, suspects: map[string]bool{},
+		},
 		policy:    policy{pace: defaultPace, probe: probeIdle{}},
 		addresses: addresses{},
 		leases:    map[string]*lease{},

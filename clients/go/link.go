@@ -34,6 +34,9 @@ type link struct {
 	probe int64 // the id of the unanswered probe, or 0
 	doubt doubt // a connection in doubt stays in use while a search looks for a better one
 
+	known    map[int][]string // the last answer of DNS for each endpoint
+	suspects map[string]bool  // until the next connection, only a lookup leads to these addresses
+
 	failures    map[int]error // the last failure of each endpoint in the current outage
 	warned      bool          // the current outage has been logged
 	openedAt    instant
@@ -151,6 +154,7 @@ func (c *Client) adopt(cn *conn) {
 	c.link.openedAt, c.link.probe, c.link.doubt = now, 0, noDoubt
 	c.link.features = cn.welcome.Features
 	clear(c.link.failures)
+	clear(c.link.suspects)
 	if cn.welcome.isServing(cn.welcome.Leader != "") {
 		c.recovered()
 	}

@@ -39,8 +39,9 @@ export interface WireEvents {
   /** The time after which the platform first calls `onLateLookup`. */
   readonly lookupLateAfterMs?: number;
   /**
-   * The lookup is late. Returns which of the name's earlier addresses may replace its result. If
-   * the list is empty, the platform keeps waiting and calls again soon. Null stops the calls.
+   * The lookup is late, or has failed temporarily. Returns which of the name's earlier addresses
+   * may replace its result. If the list is empty and the lookup is pending, the platform calls
+   * again soon. Null stops the calls.
    */
   onLateLookup?(known: readonly string[]): readonly string[] | null;
   /** The TCP connection is established. Platforms that cannot observe this never call it. */

@@ -3,8 +3,9 @@
  *
  * The system's resolver runs in Node's thread pool, where a lookup can wait behind the
  * application's work for longer than a lease lasts. To save a lease, the client may therefore
- * replace a late lookup with the name's previous result. Operators move clients to another cluster
- * by changing a name, so such a connection lasts only until the lookup contradicts it.
+ * replace a late or failed lookup with the name's previous result. Operators move clients to
+ * another cluster by changing a name, so such a connection lasts only until a lookup contradicts
+ * it.
  */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
@@ -18,6 +19,7 @@ const { clearTimeout, setTimeout } = timers;
 const OFFER_EVERY_MS = 100;
 /** This time covers the longest wait before a reconnect. */
 const CORRECTION_MS = 3_000;
+const REPEAT_AFTER_MS = 2_000;
 const MAX_KNOWN_NAMES = 1_000;
 /** The options with which `net.connect` resolves a name. */
 const CONNECT_OPTIONS = { hints: process.platform === "win32" ? 0 : dns.ADDRCONFIG };
@@ -69,14 +71,23 @@ const timelyResult = (host: string, lookup: Promise<LookupAddress[]>, events: Wi
       if (usable.length > 0) resolve(earlier.filter(({ address }) => usable.includes(address)));
       else timer = setTimeout(offer, OFFER_EVERY_MS);
     };
-    let timer = setTimeout(offer, events.lookupLateAfterMs);
-    lookup.finally(() => clearTimeout(timer)).then(resolve, reject);
+    let timer: NodeJS.Timeout = setTimeout(offer, events.lookupLateAfterMs);
+    lookup
+      .catch(error => {
+        // If the client takes the earlier addresses, the rejection below has no effect.
+        clearTimeout(timer);
+        if (known.has(host)) offer();
+        throw error;
+      })
+      .finally(() => clearTimeout(timer))
+      .then(resolve, reject);
   });
 
+/** Resolves with null if the lookup fails temporarily. */
 const contradicts = (lookup: Promise<LookupAddress[]>, dialled: LookupAddress[]) =>
   lookup.then(
     current => !dialled.every(({ address }) => current.some(one => one.address === address)),
-    isUnknownName,
+    error => isUnknownName(error) || null,
   );
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms).unref());
@@ -107,9 +118,14 @@ export async function lookUpInAdvance(url: string): Promise<void> {
   if (name !== null && !known.has(name)) await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
 }
 
-/** `onOutdated` is called if a late lookup shows that the name has lost the dialled address. */
+export interface Dialled {
+  isClosed(): boolean;
+  /** Called if a later lookup shows that the name has lost the dialled address. */
+  onOutdated(): void;
+}
+
 export const lookupFor =
-  (events: WireEvents, onOutdated?: () => void): LookupFunction =>
+  (events: WireEvents, dialled?: Dialled): LookupFunction =>
   (host, options, done) => {
     events.onLookup?.();
     const lookup = corrections.get(host) ?? sharedLookup(host, options);
@@ -117,11 +133,17 @@ export const lookupFor =
       found => {
         const chosen = events.choose?.(found.map(({ address }) => address)) ?? null;
         const usable = found.filter(({ address }) => chosen === null || address === chosen);
-        void contradicts(lookup, usable).then(isOutdated => {
-          if (!isOutdated) return;
-          keepCorrection(host, lookup);
-          onOutdated?.();
-        });
+        const confirm = async (latest: Promise<LookupAddress[]>): Promise<void> => {
+          const isOutdated = await contradicts(latest, usable);
+          if (isOutdated === true) {
+            keepCorrection(host, latest);
+            dialled?.onOutdated();
+          } else if (isOutdated === null) {
+            await pause(REPEAT_AFTER_MS);
+            if (dialled?.isClosed() === false) void confirm(sharedLookup(host, options));
+          }
+        };
+        void confirm(lookup);
         if (options.all === true) done(null, usable);
         else done(null, usable[0]?.address ?? "", usable[0]?.family);
       },

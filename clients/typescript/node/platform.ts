@@ -48,9 +48,12 @@ function dial(url: string, events: WireEvents, tls: Certificates, reusesFrames: 
   }
   const socket: WebSocket = new WebSocket(url, SUBPROTOCOL, {
     ...certificates,
-    lookup: lookupFor(events, () => {
-      failure = "the name no longer resolves to this address";
-      socket.terminate();
+    lookup: lookupFor(events, {
+      isClosed: () => socket.readyState >= WebSocket.CLOSING,
+      onOutdated: () => {
+        failure = "the name no longer resolves to this address";
+        socket.terminate();
+      },
     }),
     perMessageDeflate: false,
     maxPayload: MAX_FRAME_BYTES,

@@ -14,6 +14,7 @@ from typing import Any, Callable
 
 from .._core.platform import Cancel, WireEvents
 from .._settings import Settings, authorization
+from .lookup import Known
 from .own_thread import in_own_thread
 from .shared_request import SharedRequest
 from .socket import Socket, look_up
@@ -48,6 +49,7 @@ class AsyncioPlatform:
         self._sockets: set[Socket] = set()
         self._token = SharedRequest(self._ask_for_token)
         self._lookups: dict[tuple[str, int], SharedRequest[Any]] = {}
+        self._known: Known = {}
 
     @cached_property
     def loop(self) -> asyncio.AbstractEventLoop:
@@ -89,7 +91,8 @@ class AsyncioPlatform:
         return self._random.random()
 
     def dial(self, url: str, events: WireEvents) -> Socket:
-        socket = contextvars.Context().run(Socket, url, events, self._settings.tls, self._resolve)
+        tls = self._settings.tls
+        socket = contextvars.Context().run(Socket, url, events, tls, self._resolve, self._known)
         self._sockets.add(socket)
         socket.ended.add_done_callback(lambda _: self._sockets.discard(socket))
         return socket

@@ -9,9 +9,8 @@ import logging
 import os
 import socket as sockets
 import ssl
-from collections.abc import Awaitable
 from contextlib import suppress
-from typing import Any, Callable, Union, cast
+from typing import Any, Union, cast
 
 from websockets.client import ClientProtocol
 from websockets.exceptions import InvalidStatus
@@ -23,6 +22,7 @@ from websockets.uri import parse_uri
 from .._core.platform import Fields, WireEvents
 from .._files import tls_context
 from .._settings import Tls
+from .lookup import Known, Lookup, Resolve
 from .own_thread import can_use_own_threads, in_own_thread
 
 MAX_BYTES = 64 * 1024 * 1024
@@ -60,11 +60,13 @@ class Socket(asyncio.BufferedProtocol):
         url: str,
         events: WireEvents,
         tls: Union[Tls, ssl.SSLContext, None],
-        resolve: Callable[[str, int], Awaitable[Any]] = look_up,
+        resolve: Resolve = look_up,
+        known: Known | None = None,
     ) -> None:
-        self._resolve = resolve
         self._loop = asyncio.get_running_loop()
         self._uri = parse_uri(url)
+        known = {} if known is None else known
+        self._lookup = Lookup(self._uri.host, self._uri.port, resolve, known)
         self._events = events
         self._tls = tls
         self._protocol = ClientProtocol(
@@ -112,14 +114,20 @@ class Socket(asyncio.BufferedProtocol):
         if _is_address(host):
             return await self._connect((host, port))
         self._events.on_lookup()
-        resolved = await self._resolve(host, port)
-        targets = {str(target[0]): target for *_, target in resolved}
+        targets = await self._lookup.targets(self._events)
         chosen = self._events.choose(list(targets))
+        if chosen is not None and not self._lookup.is_confirmed:
+            confirmation = self._loop.create_task(self._confirm(chosen))
+            self.ended.add_done_callback(lambda _: confirmation.cancel())
         *others, last = targets.values() if chosen is None else [targets[chosen]]
         for target in others:
             with suppress(OSError, asyncio.TimeoutError):
                 return await asyncio.wait_for(self._connect(target), NEXT_ADDRESS_AFTER)
         return await self._connect(last)
+
+    async def _confirm(self, address: str) -> None:
+        if await self._lookup.contradicts(address) and not self._is_closed:
+            self._events.on_close("the name no longer resolves to this address", None)
 
     async def _connect(self, target: tuple[Any, ...]) -> sockets.socket:
         family = sockets.AF_INET6 if ":" in target[0] else sockets.AF_INET

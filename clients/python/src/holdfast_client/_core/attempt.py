@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 #: How far an attempt has come. The stage "reached" means that the host has accepted it.
 Stage = Literal["dialled", "reached", "open"]
 MAX_LEASES_IN_HELLO = 10_000
+#: The least time for several attempts, of which the first may reach a frozen node.
+ATTEMPTS_MS = 5000
 
 
 class AttemptOwner(Protocol):
@@ -67,6 +69,8 @@ class Attempt:
         self._leases_in_hello: list[str] = []
         #: The messages other than the welcome that have arrived before `use`.
         self._early: list[dict[str, Any]] = []
+        #: True if the attempt dials an earlier address, which may have passed to another server.
+        self._is_unconfirmed = False
 
     def start(self) -> None:
         self._begin_step("the request for a token")
@@ -139,6 +143,24 @@ class Attempt:
         if not self._is_over:
             self._begin_step("the name lookup")
 
+    def on_late_lookup(self, known: list[str], waited_ms: float) -> list[str]:
+        link = self._link
+        left = link.owner.lease_left()
+        # Without a lease, both sides are infinite.
+        is_urgent = left < max(link.policy.stretch(ATTEMPTS_MS), link.owner.shortest_ttl() / 3)
+        # A working resolver should win, because its result is current.
+        is_late = waited_ms >= min(left / 10, 1000)
+        if self._is_over or self._is_move or not (is_urgent and is_late):
+            return []
+        usable = [address for address in known if address not in link.suspects]
+        self._is_unconfirmed = bool(usable)
+        return usable
+
+    def _fail_unconfirmed(self, reason: str) -> None:
+        """The failure is never permanent, because the name may have other addresses by now."""
+        self._link.suspects.add(self.address)
+        self.fail(f"the name was not resolved, and its earlier address failed: {reason}")
+
     def choose(self, addresses: list[str]) -> str | None:
         if self.preparing is not None and not self._is_over:
             self._begin_step(None)
@@ -202,6 +224,8 @@ class Attempt:
             self.fail(error_from(told).message if isinstance(told, dict) else "not a Holdfast node")
         elif self._is_move and welcome.get("clusterId") != self._link.cluster:
             self.fail("the node belongs to another cluster")
+        elif self._is_unconfirmed and welcome.get("clusterId") != self._link.cluster:
+            self._fail_unconfirmed("the node belongs to another cluster")
         elif book and (objection := book.objection_to(self.at, welcome.get("clusterId"))):
             self.fail(objection)
         else:
@@ -213,6 +237,8 @@ class Attempt:
             return
         if self._is_used:
             self._link.rotate(reason)
+        elif self._is_unconfirmed and refusal is not None:
+            self._fail_unconfirmed(reason)
         else:
             self.fail(reason, None if refusal is None else error_from(refusal))
 

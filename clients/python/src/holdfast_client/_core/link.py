@@ -79,6 +79,8 @@ class Link:
         self._opened_at = 0.0
         self._renewed_at = float("-inf")
         self.cluster: object = None
+        #: Until the next connection, these addresses are dialled only if a lookup returns them.
+        self.suspects: set[str | None] = set()
         self.prober: Prober | None = None
         self._current: Attempt | None = None
         self._failures: dict[str, str] = {}
@@ -217,6 +219,7 @@ class Link:
         self._current, self.at, self.cluster = attempt, attempt.at, welcome.get("clusterId")
         self._state, self._opened_at = "open", now
         self._failures.clear()
+        self.suspects.clear()
         self.policy.paced(welcome.get("paceMs"))
         self.policy.connected(now, attempt.round_trip, welcome.get("serving") is not False)
         self.prober = Prober(self._platform, self, attempt.wire, "paceMs" in welcome)

@@ -27,6 +27,9 @@ class WireEvents(Protocol):
     def on_lookup(self) -> None:
         """Called before a name is resolved. `choose` follows if the lookup succeeds."""
 
+    def on_late_lookup(self, known: list[str], waited_ms: float) -> list[str]:
+        """Returns which of the name's earlier addresses may replace a pending or failed lookup."""
+
     def choose(self, addresses: list[str]) -> str | None:
         """Returns which of the name's addresses to dial, or None to try them in turn."""
 

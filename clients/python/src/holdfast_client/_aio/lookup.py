@@ -1,0 +1,81 @@
+"""Resolves a host name, and falls back to its earlier addresses while DNS is failing.
+
+Operators move clients to another cluster by changing a name, so a connection to an earlier address
+lasts only until a lookup contradicts it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+from collections.abc import Awaitable
+from typing import Any, Callable
+
+from .._core.platform import FOREVER, WireEvents
+
+Resolve = Callable[[str, int], Awaitable[Any]]
+#: The socket address for each IP address.
+Targets = dict[str, tuple[Any, ...]]
+#: The last successful result for each host and port.
+Known = dict[tuple[str, int], Targets]
+
+OFFER_EVERY = 0.1
+REPEAT_AFTER = 2.0
+_NO_SUCH_NAME = (socket.EAI_NONAME, getattr(socket, "EAI_NODATA", socket.EAI_NONAME))
+
+
+def _is_unknown_name(error: BaseException | None) -> bool:
+    """Other failures, such as a timeout, say nothing about the name's addresses."""
+    return isinstance(error, socket.gaierror) and error.errno in _NO_SUCH_NAME
+
+
+class Lookup:
+    def __init__(self, host: str, port: int, resolve: Resolve, known: Known) -> None:
+        self._name = (host, port)
+        self._resolve = resolve
+        self._known = known
+        #: False if `targets` has returned earlier addresses.
+        self.is_confirmed = True
+
+    async def _current(self) -> Targets:
+        try:
+            resolved = await self._resolve(*self._name)
+        except OSError as error:
+            if _is_unknown_name(error):
+                self._known.pop(self._name, None)
+            raise
+        targets = self._known[self._name] = {str(target[0]): target for *_, target in resolved}
+        return targets
+
+    async def targets(self, events: WireEvents) -> Targets:
+        if self._name not in self._known:
+            return await self._current()
+        loop = asyncio.get_running_loop()
+        lookup, began = loop.create_task(self._current()), loop.time()
+        try:
+            while True:
+                await asyncio.wait([lookup], timeout=OFFER_EVERY)
+                if lookup.done() and lookup.exception() is None:
+                    return lookup.result()
+                earlier = self._known.get(self._name, {})
+                waited_ms = FOREVER if lookup.done() else (loop.time() - began) * 1000
+                if usable := events.on_late_lookup(list(earlier), waited_ms):
+                    self.is_confirmed = False
+                    return {address: earlier[address] for address in usable}
+                if lookup.done():
+                    return lookup.result()
+        finally:
+            lookup.cancel()
+
+    async def contradicts(self, address: str) -> bool:
+        """Repeats the lookup until DNS answers, and returns whether the name has lost `address`."""
+        while True:
+            try:
+                return address not in await asyncio.wait_for(self._current(), REPEAT_AFTER)
+            except asyncio.TimeoutError:
+                # The next lookup joins the pending lookup, so a slow answer still counts.
+                await asyncio.sleep(OFFER_EVERY)
+            except Exception as error:
+                if _is_unknown_name(error):
+                    return True
+                await asyncio.sleep(REPEAT_AFTER)

@@ -1,0 +1,121 @@
+"""A lease outlasts a failure of DNS, at the name's earlier addresses."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+
+import pytest
+from fake_cluster import World
+from until import PATIENCE
+
+from holdfast_client import aio
+from holdfast_client._aio import lookup, platform
+
+TEMPORARY = socket.gaierror(socket.EAI_AGAIN, "Temporary failure")
+UNKNOWN = socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+
+
+class Resolver:
+    """`answer` is an address, an error, or None for a lookup that hangs."""
+
+    def __init__(self):
+        self.answer = "127.0.0.1"
+
+    async def __call__(self, _host, port):
+        if self.answer is None:
+            await asyncio.Future()
+        if isinstance(self.answer, Exception):
+            raise self.answer
+        return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (self.answer, port))]
+
+
+@pytest.mark.parametrize("failure", [TEMPORARY, None], ids=["fails", "hangs"])
+def test_a_holder_reconnects_and_leaves_when_the_name_is_gone(holdfast, monkeypatch, failure):
+    resolver, sockets, dial = Resolver(), [], platform.Socket
+    monkeypatch.setattr(platform, "look_up", resolver)
+    monkeypatch.setattr(platform, "Socket", lambda *how: sockets.append(dial(*how)) or sockets[-1])
+    monkeypatch.setattr(lookup, "REPEAT_AFTER", 0.05)
+    # Any lease is in danger, so the test need not wait for that.
+    monkeypatch.setattr("holdfast_client._core.attempt.ATTEMPTS_MS", 600_000)
+
+    async def main():
+        endpoint = os.environ["HOLDFAST_ENDPOINTS"].split(",")[0].replace("127.0.0.1", "localhost")
+        async with aio.connect(endpoint, ttl=60, timeout=PATIENCE) as hf:
+            held = await hf.lock("dns").acquire()
+            resolver.answer = failure
+            sockets[-1].raw().shutdown(socket.SHUT_RDWR)
+            await sockets[-1].ended
+            await held.confirm()
+            [connected] = [one for one in sockets if not one.ended.done() and one.raw()]
+            resolver.answer = UNKNOWN
+            await asyncio.wait_for(asyncio.shield(connected.ended), PATIENCE)
+            resolver.answer = "127.0.0.1"
+            assert await held.release()
+
+    asyncio.run(main())
+
+
+def test_an_unknown_name_has_no_earlier_address():
+    class Urgent:
+        def on_late_lookup(self, known, _waited_ms):
+            return known
+
+    async def main():
+        resolver, known, results = Resolver(), {}, []
+        for resolver.answer in ["127.0.0.1", TEMPORARY, UNKNOWN, TEMPORARY]:
+            try:
+                results += await lookup.Lookup("a", 1, resolver, known).targets(Urgent())
+            except OSError as error:
+                results.append(error)
+        assert results == ["127.0.0.1", "127.0.0.1", UNKNOWN, TEMPORARY]
+
+    asyncio.run(main())
+
+
+class FailingLookups(World):
+    def __init__(self):
+        super().__init__()
+        self.endpoints, self.fails, self.earlier_dials = "node0:1", False, []
+        self.at_earlier = super().dial
+
+    def dial(self, url, events):
+        if not self.fails:
+            return super().dial(url, events)
+        if events.on_late_lookup(["earlier"], float("inf")):
+            events.choose(["earlier"])
+            self.earlier_dials.append(self.now())
+            return self.at_earlier(url, events)
+        self.soon(lambda: events.on_close("temporary failure", None))
+        return None
+
+    def cut_holder(self):
+        engine, lease = self.add_holder()
+        self.pass_time(2000)
+        self.fails = True
+        self.kill(0)
+        self.states[0] = "healthy"
+        return engine, lease
+
+
+def test_an_earlier_address_is_dialled_only_when_the_lease_is_in_danger():
+    world = FailingLookups()
+    engine, _lease = world.cut_holder()
+    world.pass_time(4000)
+    assert world.earlier_dials == []
+    world.pass_time(60_000)
+    assert (engine.link.is_open, engine.leases(), len(world.earlier_dials)) == (True, ["a1"], 1)
+
+
+@pytest.mark.parametrize("stranger", ["another cluster", "a rejection"])
+def test_a_stranger_at_an_earlier_address_is_dialled_once(stranger):
+    world = FailingLookups()
+    engine, _lease = world.cut_holder()
+    if stranger == "another cluster":
+        engine.link.cluster = "the last cluster"
+    else:
+        refusal = {"code": "UNAVAILABLE", "message": "HTTP 404"}
+        world.at_earlier = lambda _, events: world.soon(lambda: events.on_close("404", refusal))
+    world.pass_time(9000)
+    assert (engine.link.is_open, len(world.earlier_dials)) == (False, 1)
