@@ -238,9 +238,16 @@ abstract class BaseWorker implements Worker {
     Optional<Throwable> error =
         stuck.size() >= concurrency
             ? Optional.of(stuckError)
-            : failedClaims.current().or(this::failingWork);
+            : blockedResult().or(failedClaims::current).or(this::failingWork);
     return new WorkerStatus(
         name, error.isPresent() ? WorkerStatus.State.FAILING : WorkerStatus.State.RUNNING, error);
+  }
+
+  private Optional<Throwable> blockedResult() {
+    return running.stream()
+        .<Throwable>map(state -> state.blockedResult)
+        .filter(Objects::nonNull)
+        .findAny();
   }
 
   /** Returns the latest error if the handler keeps failing. */

@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 
@@ -62,6 +63,9 @@ final class Call implements AutoCloseable {
   private String knownLease;
   private boolean concernsItem;
   private boolean mayHaveApplied;
+  private boolean mayHaveReachedNode;
+  private boolean wasAnsweredByProxy;
+  private Consumer<HoldfastException> onRetry = failure -> {};
   private int timeouts;
   private long sentAtMs;
 
@@ -110,6 +114,7 @@ final class Call implements AutoCloseable {
         if (Clock.now() + neededMs >= untilMs || (isSentOnce && mayHaveApplied)) {
           throw gaveUp(e);
         }
+        onRetry.accept(e);
         cancelled.await(pauseMs, MILLISECONDS);
       }
     }
@@ -125,6 +130,21 @@ final class Call implements AutoCloseable {
         operation.startsWith("queue.")
             || params.has("item")
             || params.object("heldBy").has("queue");
+  }
+
+  /** Calls {@code listener} before each retry. An exception of the listener ends the call. */
+  void onRetry(Consumer<HoldfastException> listener) {
+    onRetry = listener;
+  }
+
+  /** Whether the last response was not a node's. */
+  boolean wasAnsweredByProxy() {
+    return wasAnsweredByProxy;
+  }
+
+  /** False if a proxy has rejected every request that was sent, with a status from 400 to 499. */
+  boolean mayHaveReachedNode() {
+    return mayHaveReachedNode;
   }
 
   /** Returns or throws what a cluster reports for a hold that it does not know. */
@@ -180,6 +200,8 @@ final class Call implements AutoCloseable {
 
   Fields attemptAt(Node node, byte[] body, long timeoutMs) throws InterruptedException {
     boolean couldHaveApplied = mayHaveApplied;
+    boolean couldHaveReachedNode = mayHaveReachedNode;
+    wasAnsweredByProxy = false;
     HttpResponse response = exchange(node, body, timeoutMs);
     Object json;
     try {
@@ -196,6 +218,8 @@ final class Call implements AutoCloseable {
     Fields error = fields.object("error");
     if (!error.has("code") || !error.has("outcome")) {
       String problem = "HTTP status " + response.status() + " from a proxy or another service";
+      wasAnsweredByProxy = true;
+      mayHaveReachedNode = couldHaveReachedNode || response.status() / 100 != 4;
       // An acknowledgement with steps has no time limit, so retries would keep its item forever.
       if (response.status() == 413 && knownLease != null && operation.equals("kv.txn")) {
         mayHaveApplied = couldHaveApplied;
@@ -270,6 +294,7 @@ final class Call implements AutoCloseable {
         used.connect(node.address, transport.settings.tls());
       }
       mayHaveApplied = !isRead;
+      mayHaveReachedNode = true;
       sentAtMs = Clock.now();
       String authorization = transport.settings.credentials().header();
       HttpResponse response = used.post(path, authorization, knownLease, body);

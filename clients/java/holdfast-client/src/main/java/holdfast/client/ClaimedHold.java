@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import holdfast.client.WorkObserver.Outcome;
+import java.util.Map;
 
 /** An item or a run, whose result either the handler or the worker records. */
 abstract class ClaimedHold extends BaseHold {
@@ -20,7 +21,7 @@ abstract class ClaimedHold extends BaseHold {
     isSettled = true;
     state.endWork();
     try {
-      core.transport.settleOn(state.lease.id, operation, params, Clock.NEVER);
+      record(operation, params);
       outcome =
           switch (params.text("outcome")) {
             case "done" -> Outcome.SUCCESS;
@@ -41,7 +42,7 @@ abstract class ClaimedHold extends BaseHold {
     isSettled = true;
     state.isSettling = true;
     try {
-      core.transport.settleOn(state.lease.id, operation, params, Clock.NEVER);
+      record(operation, params);
       outcome = Outcome.SUCCESS;
       state.endWork();
     } catch (HoldfastException e) {
@@ -58,6 +59,27 @@ abstract class ClaimedHold extends BaseHold {
       state.isSettling = false;
     }
   }
+
+  /**
+   * A gateway's rejection may be temporary, so the request is resent for as long as it can succeed.
+   */
+  private void record(String operation, Fields params) {
+    try (var call = new Call(core.transport, operation)) {
+      call.concerns(state.lease.id, params);
+      call.onRetry(new UnrecordedResult(state, call, this::askIfHeld)::failed);
+      Threads.uninterruptibly(() -> call.send(params, 0, Clock.NEVER));
+    } finally {
+      state.blockedResult = null;
+    }
+  }
+
+  /** Throws {@link LockLostException} if the cluster says that the claim has ended. */
+  void askIfHeld() {
+    core.transport.callOn(state.lease.id, "kv.txn", Fields.of("heldBy", guard()), 0);
+  }
+
+  /** Returns the parameter {@code heldBy} for this hold. */
+  abstract Map<String, Object> guard();
 
   private void giveUp(HoldfastException failure) {
     unrecorded = failure;

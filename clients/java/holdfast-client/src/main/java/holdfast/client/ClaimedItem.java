@@ -119,9 +119,8 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
 
   /** Tells the handler to stop if the item was purged. */
   void verify() {
-    Fields check = Fields.of("heldBy", Map.of("queue", queue, "token", token()));
     try {
-      core.transport.callOn(state.lease.id, "kv.txn", check, 0);
+      askIfHeld();
     } catch (LockLostException e) {
       foundLoss = e.loss();
       reportFoundLoss();
@@ -132,6 +131,11 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
     if (foundLoss != null && !state.isSettling) {
       state.lose(foundLoss);
     }
+  }
+
+  @Override
+  Map<String, Object> guard() {
+    return Map.of("queue", queue, "token", token());
   }
 
   Fields reference() {

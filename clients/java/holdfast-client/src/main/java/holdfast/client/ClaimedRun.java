@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import java.time.Instant;
+import java.util.Map;
 
 /** The claim of one run. */
 final class ClaimedRun extends ClaimedHold implements Run {
@@ -49,6 +50,11 @@ final class ClaimedRun extends ClaimedHold implements Run {
     if (asked.flag("stop")) {
       state.stop(Loss.of(Loss.Reason.STOPPED, state.name, "it was stopped", asked));
     }
+  }
+
+  @Override
+  Map<String, Object> guard() {
+    return reference().map();
   }
 
   Fields reference() {

@@ -75,6 +75,9 @@ final class HoldState {
   /** Whether the work is waiting for the cluster to accept or reject its result. */
   volatile boolean isSettling;
 
+  /** Why the result does not reach a cluster that answers other requests, or null. */
+  volatile HoldfastException blockedResult;
+
   private final Core core;
   private final AtomicReference<Status> status =
       new AtomicReference<>(new Status(null, false, false, false));

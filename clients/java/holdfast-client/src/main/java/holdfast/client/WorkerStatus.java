@@ -17,7 +17,8 @@ public record WorkerStatus(String name, State state, Optional<Throwable> error) 
     RUNNING,
     /**
      * The worker's last three claims, items or runs have failed recently, its term and a later term
-     * have failed, or all of its handlers ignore the order to stop. The worker can recover.
+     * have failed, all of its handlers ignore the order to stop, or a gateway blocks a result. The
+     * worker can recover.
      */
     FAILING,
     /** An error has stopped the worker. */
