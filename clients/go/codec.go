@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"unicode/utf8"
 )
 
 // A Codec converts between the items of a [Queue] and the bytes that the cluster stores. It must be
@@ -31,22 +32,91 @@ type jsonCodec[T any] struct {
 	queue string
 }
 
-func (jsonCodec[T]) Encode(value T) ([]byte, error) {
+func (j jsonCodec[T]) Encode(value T) ([]byte, error) {
 	var encoded bytes.Buffer
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false) // The escapes would count towards the size limit of an item.
 	err := encoder.Encode(value)
-	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n")), err
+	if err != nil {
+		return nil, err
+	}
+	if hasReplacedBytes(encoded.Bytes()) {
+		j.warn("holdfast: a string in an item is not valid UTF-8, so some bytes were replaced with " +
+			"U+FFFD; convert the string, or use []byte")
+	}
+	if bytes.Contains(encoded.Bytes(), []byte("{}")) {
+		if t := hiddenStruct(reflect.ValueOf(value)); t != nil {
+			j.warn("holdfast: an item contains a struct without exported fields, which JSON stores "+
+				"as {}; export the fields, or convert the value", "type", t.String())
+		}
+	}
+	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n")), nil
 }
 
 func (j jsonCodec[T]) Decode(data []byte) (value T, err error) {
 	// Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
 	err = json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &value)
 	if err == nil && hasManyDigits(data) && hasRoundedInteger(reflect.ValueOf(&value)) {
-		j.c.warnOnce(context.Background(), "holdfast: an integer above 2^53 in an item was rounded "+
-			"to a float64; decode it into an int64 or a json.Number", "queue", j.queue)
+		j.warn("holdfast: an integer above 2^53 in an item was rounded " +
+			"to a float64; decode it into an int64 or a json.Number")
+	}
+	if err == nil && !utf8.Valid(data) && reflect.TypeFor[T]() != reflect.TypeFor[json.RawMessage]() {
+		j.warn("holdfast: an item is not valid UTF-8, so some bytes were replaced with U+FFFD; " +
+			"push it as UTF-8, or give the queue a codec")
 	}
 	return value, err
+}
+
+func (j jsonCodec[T]) warn(msg string, args ...any) {
+	j.c.warnOnce(context.Background(), msg, append(args, "queue", j.queue)...)
+}
+
+// hasReplacedBytes reports whether encoding/json has met invalid UTF-8. It writes U+FFFD as an
+// escape only in that case.
+func hasReplacedBytes(encoded []byte) bool {
+	escape := []byte(`\ufffd`)
+	return bytes.Contains(encoded, escape) &&
+		bytes.Contains(bytes.ReplaceAll(encoded, []byte(`\\`), nil), escape)
+}
+
+// hiddenStruct returns the type of a struct within v whose fields are all unexported, such as that
+// of most errors, or nil. It visits only what encoding/json has encoded, so it meets no cycle.
+func hiddenStruct(v reflect.Value) (found reflect.Type) {
+	if !v.IsValid() || encodesItself(v.Type()) {
+		return nil
+	}
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		return hiddenStruct(v.Elem())
+	case reflect.Struct:
+		isHidden := v.Type().Size() > 0
+		for i := 0; found == nil && i < v.NumField(); i++ {
+			field := v.Type().Field(i)
+			isHidden = isHidden && !field.IsExported() && !field.Anonymous
+			// An embedded struct, such as a sync.Mutex, is not encoded as an object of its own.
+			if field.IsExported() && !field.Anonymous && field.Tag.Get("json") != "-" {
+				found = hiddenStruct(v.Field(i))
+			}
+		}
+		if isHidden {
+			return v.Type()
+		}
+	case reflect.Slice, reflect.Array:
+		for i := 0; found == nil && i < v.Len(); i++ {
+			found = hiddenStruct(v.Index(i))
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); found == nil && entry.Next(); {
+			found = hiddenStruct(entry.Value())
+		}
+	}
+	return found
+}
+
+func encodesItself(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(reflect.TypeFor[json.Marshaler]()) ||
+		p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }
 
 // hasManyDigits reports whether data contains 16 digits in a row. Shorter integers are exact.

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"time"
+	"unicode/utf8"
 )
 
 // A PushOption configures an item that is pushed.
@@ -177,6 +178,18 @@ func (q *Queue[T]) completeItem(ctx context.Context, item fields, value T) error
 		return failure
 	}
 	item["value"] = string(encoded) // The codec may reuse its buffer.
+	for _, name := range []string{"group", "dedupeKey"} {
+		if text, _ := item[name].(string); !utf8.ValidString(text) {
+			return invalid("the %s %q is not valid UTF-8; convert it", name, text)
+		}
+	}
+	labels, _ := item["labels"].(map[string]string)
+	for name, text := range labels {
+		if !utf8.ValidString(text) {
+			q.c.warnOnce(ctx, "holdfast: a label of an item is not valid UTF-8, so some bytes were "+
+				"replaced with U+FFFD; convert the label", "queue", q.name, "label", name)
+		}
+	}
 	if item["group"] == "" {
 		delete(item, "group")
 		q.c.warnOnce(ctx, "holdfast: an item has an empty group, so it is not ordered; "+

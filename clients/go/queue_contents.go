@@ -3,7 +3,6 @@ package holdfast
 import (
 	"context"
 	"iter"
-	"maps"
 	"time"
 )
 
@@ -117,7 +116,49 @@ func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
 // and also read unless it selects only by ID.
 func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, error) {
 	params := fields{"state": optionalText(s.state), "by": q.c.settings.Owner, "why": optionalText(reason)}
-	return q.change(ctx, "queue.purge", s, params)
+	if s.state != "" || s.ids != nil {
+		return q.change(ctx, "queue.purge", s, params)
+	}
+	return q.purgeInOrder(ctx, s, params)
+}
+
+// purgeInOrder deletes the items of groups from back to front. Deleting a group's first item lets a
+// worker claim the next item, which must therefore be gone already.
+func (q *Queue[T]) purgeInOrder(ctx context.Context, s Selection, common fields) (purged int, _ error) {
+	purge := func(ids []int64) error {
+		count, err := q.changeIDs(ctx, "queue.purge", ids, common)
+		purged += count
+		return err
+	}
+	var others, blocked []int64
+	for after, more := int64(0), true; more; {
+		items, hasMore, err := q.page(ctx, s, after)
+		if err != nil {
+			return purged, err
+		}
+		var ungrouped []int64
+		for _, item := range items {
+			switch after = item.ID; {
+			case item.Group == "":
+				ungrouped = append(ungrouped, item.ID)
+			case item.State == "blocked":
+				blocked = append(blocked, item.ID)
+			default:
+				others = append(others, item.ID)
+			}
+		}
+		if err := purge(ungrouped); err != nil {
+			return purged, err
+		}
+		more = hasMore && len(items) > 0
+	}
+	ids := append(others, blocked...)
+	for end := len(ids); end > 0; end -= maxItemsPerChange {
+		if err := purge(ids[max(end-maxItemsPerChange, 0):end]); err != nil {
+			return purged, err
+		}
+	}
+	return purged, nil
 }
 
 // DropKeys deletes the queue's dedupe keys and returns their number. The items remain, and a
@@ -153,17 +194,25 @@ func (q *Queue[T]) change(
 		if len(ids) == 0 {
 			return changed, err
 		}
-		params := maps.Clone(common)
-		params["ids"], after = ids, ids[len(ids)-1]
-		var result struct{ Requeued, Purged int }
-		// NO_SUCH_ITEM means that all items of the page have finished or changed their state.
-		if err := q.call(ctx, op, params, &result); err != nil && codeOf(err) != "NO_SUCH_ITEM" {
+		count, err := q.changeIDs(ctx, op, ids, common)
+		if changed += count; err != nil || !more {
 			return changed, err
 		}
-		if changed += result.Requeued + result.Purged; !more {
-			return changed, nil
-		}
+		after = ids[len(ids)-1]
 	}
+}
+
+func (q *Queue[T]) changeIDs(ctx context.Context, op string, ids []int64, common fields) (int, error) {
+	if len(ids) == 0 {
+		return 0, nil
+	}
+	var result struct{ Requeued, Purged int }
+	// NO_SUCH_ITEM means that all of the items have finished or changed their state.
+	err := q.call(ctx, op, withField(common, "ids", ids), &result)
+	if err != nil && codeOf(err) != "NO_SUCH_ITEM" {
+		return 0, err
+	}
+	return result.Requeued + result.Purged, nil
 }
 
 // nextIDs is like page, but reads nothing if s consists only of IDs.

@@ -168,7 +168,7 @@ class Driver:
 
     async def do_purge(self, command: dict[str, Any]) -> Any:
         queue = self.clients[command["client"]].queue(command["queue"])
-        return await queue.purge("dead", group=command["group"])
+        return await queue.purge("all" if command.get("all") else "dead", group=command["group"])
 
     async def do_call(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].call(command["op"], command["params"])

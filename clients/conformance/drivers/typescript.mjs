@@ -166,7 +166,11 @@ const ACTIONS = {
   number: ({ client, sequence, key, keepMs }) =>
     clients.get(client).sequence(sequence).next({ key, keepMs }),
   requeue: ({ client, queue }) => clients.get(client).queue(queue).requeue(),
-  purge: ({ client, queue, group }) => clients.get(client).queue(queue).purge("dead", { group }),
+  purge: ({ client, queue, group, all }) =>
+    clients
+      .get(client)
+      .queue(queue)
+      .purge(all ? "all" : "dead", { group }),
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
   },

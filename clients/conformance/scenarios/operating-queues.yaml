@@ -41,3 +41,16 @@
     - { answer: rejected, error: UNKNOWN_FIELD }
     - { result: old, error: UNKNOWN_FIELD }
     - { untold: queue.purge }
+
+- name: the first item of a group is not deleted before the items behind it
+  why: a worker would claim an item whose predecessors never ran
+  hold: [queue.items, queue.purge]
+  steps:
+    - { call: all, do: purge, queue: q, group: g, all: true }
+    - { request: page, op: queue.items, params: { group: g } }
+    - { answer: page, ok: { items: [{ id: 3, value: "0", group: g, state: dead }], more: true } }
+    - { request: next, op: queue.items, params: { group: g, afterId: 3 } }
+    - { answer: next, ok: { items: [{ id: 5, value: "0", group: g, state: blocked }], more: false } }
+    - { request: purge, op: queue.purge, params: { ids: [3, 5] } }
+    - { answer: purge, ok: { purged: 2, more: false } }
+    - { result: all, ok: { value: 2 } }

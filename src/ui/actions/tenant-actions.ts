@@ -122,11 +122,13 @@ export const resumeTenant = (name: string, tenant: string): Action => ({
 });
 
 async function idsOf(name: string, tenant: string): Promise<number[]> {
-  const ids: number[] = [];
-  for (;;) {
-    const page = await hf().call("queue.items", { name, tenant, afterId: ids.at(-1) ?? 0 });
-    ids.push(...page.items.map(({ id }) => id));
-    if (!page.more) return ids;
+  const [others, blocked]: [number[], number[]] = [[], []];
+  for (let afterId = 0; ; ) {
+    const { items, more } = await hf().call("queue.items", { name, tenant, afterId });
+    for (const { id, state } of items) (state === "blocked" ? blocked : others).push(id);
+    // A group must be deleted from back to front, or workers would claim items from its middle.
+    if (!more) return others.concat(blocked).reverse();
+    afterId = items.at(-1)?.id ?? afterId;
   }
 }
 

@@ -26,6 +26,7 @@ type command struct {
 	Do, As, Client, Of                          string
 	Endpoints, PreferredEndpoints               []string
 	TokenFile, Op, Overlap, Group               string
+	All                                         bool
 	Lock, Key, Prefix, Queue, Job, Cron         string
 	Election                                    string
 	Sequence                                    string
@@ -336,7 +337,11 @@ func (t *task) execute(
 	case "requeue":
 		return holdfast.NewQueue[any](hf, c.Queue).Requeue(ctx, holdfast.DeadItems())
 	case "purge":
-		return holdfast.NewQueue[any](hf, c.Queue).Purge(ctx, holdfast.DeadItems().InGroup(c.Group), "")
+		items := holdfast.DeadItems()
+		if c.All {
+			items = holdfast.AllItems()
+		}
+		return holdfast.NewQueue[any](hf, c.Queue).Purge(ctx, items.InGroup(c.Group), "")
 	case "claim":
 		items, err := holdfast.NewQueue[any](hf, c.Queue).Claim(ctx, 1, c.acquireOptions()...)
 		if len(items) == 0 {

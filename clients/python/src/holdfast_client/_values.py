@@ -16,13 +16,24 @@ else:
 
     V = TypeVar("V")
 
+#: The maximum size of a value.
+VALUE_BYTES = 1_572_864
+
 
 def to_json(value: Any) -> str:
     """Encodes `value` as JSON.
 
     Raises ValueError for NaN and infinity, which clients in other languages cannot parse.
     """
-    return json.dumps(value, allow_nan=False)
+    text = json.dumps(value, allow_nan=False)
+    # Programs may compare stored bytes, so only a value that would be rejected is shortened.
+    return text if len(text) <= VALUE_BYTES else to_short_json(value)
+
+
+def to_short_json(value: Any) -> str:
+    """Encodes `value` without spaces, and escapes only what JSON and UTF-8 require."""
+    text = json.dumps(value, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+    return text.encode("utf-8", "backslashreplace").decode("utf-8")
 
 
 @dataclass(frozen=True)

@@ -23,6 +23,8 @@ const ITEMS_OPTIONS = callOptions("state", "group", "tenant");
 const REQUEUE_OPTIONS = callOptions("group", "tenant");
 const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why");
 
+const MAX_IDS = 1000;
+
 type Change = "queue.requeue" | "queue.purge";
 
 export class QueueContents {
@@ -84,9 +86,28 @@ export class QueueContents {
     const filter = itemsToPurge(which);
     const part = partToChange(which, options);
     const params = { ...filter, by: options.by, why: reasonOf(options) };
-    return part === null
-      ? this.#change("queue.purge", params, options)
+    if (part === null) return this.#change("queue.purge", params, options);
+    return which === "all"
+      ? this.#purgeInOrder(part, params, options)
       : this.#changeListed("queue.purge", { ...filter, ...part }, params, options);
+  }
+
+  /**
+   * Deletes the items of groups from back to front. Deleting a group's first item lets a worker
+   * claim the next item, which must therefore be gone already.
+   */
+  async #purgeInOrder(filter: object, params: object, options: CallOptions): Promise<number> {
+    const [others, blocked]: [number[], number[]] = [[], []];
+    let purged = 0;
+    for await (const page of this.#pages(filter, options)) {
+      const ungrouped: number[] = [];
+      for (const { id, group, state } of page)
+        (group === undefined ? ungrouped : state === "blocked" ? blocked : others).push(id);
+      purged += await this.#changeIds("queue.purge", ungrouped, params, options);
+    }
+    for (const rest = others.concat(blocked); rest.length > 0; )
+      purged += await this.#changeIds("queue.purge", rest.splice(-MAX_IDS), params, options);
+    return purged;
   }
 
   /** Yields pages that are not empty. */
@@ -119,14 +140,26 @@ export class QueueContents {
   ): Promise<number> {
     let changed = 0;
     for await (const page of this.#pages(filter, options)) {
-      try {
-        changed += await this.#change(op, { ...params, ids: page.map(({ id }) => id) }, options);
-      } catch (error) {
-        // All items of the page have finished or changed their state since they were listed.
-        if (!hasCode(error, "NO_SUCH_ITEM")) throw error;
-      }
+      const ids = page.map(({ id }) => id);
+      changed += await this.#changeIds(op, ids, params, options);
     }
     return changed;
+  }
+
+  async #changeIds(
+    op: Change,
+    ids: readonly number[],
+    params: object,
+    options: CallOptions,
+  ): Promise<number> {
+    if (ids.length === 0) return 0;
+    try {
+      return await this.#change(op, { ...params, ids }, options);
+    } catch (error) {
+      // All of the items have finished or changed their state since they were listed.
+      if (hasCode(error, "NO_SUCH_ITEM")) return 0;
+      throw error;
+    }
   }
 
   /** Repeats the operation until no items remain, because one call changes at most 1,000 items. */
@@ -189,6 +222,7 @@ const textsOf = ({ group, error, owner, dedupeKey }: Fields): object => ({
 export const storedItemOf = ({ value, ...item }: Fields): StoredItem => ({
   ...(item as unknown as StoredItem),
   text: textOf(value),
+  ...(value instanceof Uint8Array ? { bytes: value } : {}),
   ...textsOf(item),
 });
 

@@ -252,6 +252,8 @@ export interface StoredItem {
   readonly state: "ready" | "blocked" | "delayed" | "claimed" | "dead";
   /** The value as a string. Invalid UTF-8 is replaced with U+FFFD. */
   readonly text: string;
+  /** The exact value. Present only if it is not valid UTF-8, so that `text` differs from it. */
+  readonly bytes?: Uint8Array;
   readonly labels?: Readonly<Record<string, string>>;
   readonly group?: string;
   /** Present while the item holds its dedupe key. Listings show only keys with a mode. */

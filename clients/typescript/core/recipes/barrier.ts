@@ -9,7 +9,7 @@ export interface Barrier {
   /**
    * Closes the barrier. With `session`, the barrier opens automatically when that session expires
    * or is closed, so a crashed process cannot block the others. A barrier that was already closed
-   * without a session stays closed.
+   * without a session stays closed. Otherwise, only the session that closed it last counts.
    */
   close(options?: CallOptions & { readonly session?: Session }): Promise<void>;
   open(options?: CallOptions): Promise<void>;

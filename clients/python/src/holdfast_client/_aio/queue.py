@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 import math
 from collections.abc import AsyncIterator, Awaitable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -13,10 +14,10 @@ from typing import Any, Callable, Generic, Literal, Union, overload
 from .._core.call import ORDINARY, QUEUED, RELEASE, Call
 from .._core.lease import Lease
 from .._core.platform import FOREVER, Fields
-from .._core.wire import bytes_of
+from .._core.wire import FRAME_BYTES, bytes_of
 from .._durations import Duration, ms_of
 from .._private import HidesInternals
-from .._values import JSON, Codec, V
+from .._values import JSON, Codec, V, to_json, to_short_json
 from ..errors import HoldfastError, invalid, reason_of
 from .attempt import reject_generator
 from .audit import audit_fields
@@ -29,6 +30,8 @@ from .queue_settings import merged_settings, setting_ms
 from .queue_tenants import ANY_TENANT, limit_fields, tenant_name, tenant_to_change, tenant_to_list
 from .session import Session
 from .worker import Worker
+
+_MAX_IDS = 1000
 
 MAX_PAUSE = 10
 WORKER_TTL = 30
@@ -122,6 +125,10 @@ class Queue(HidesInternals, Generic[V]):
         ]
         if not items:
             return []
+        # Escapes can make a batch exceed a frame. A batch that fits keeps its released encoding.
+        if self._codec.encode is to_json and _exceeds_frame([one["value"] for one in items]):
+            for one in items:
+                one["value"] = to_short_json(json.loads(one["value"]))
         ok = await self._push({"items": items}, held_by, timeout)
         return [_pushed(one) for one in ok["items"]]
 
@@ -581,8 +588,31 @@ class Queue(HidesInternals, Generic[V]):
         part = _part(group, tenant, params.get("ids"))
         if not part:
             return await self._change("queue.purge", "purged", params, timeout)
-        only = {"state": params.get("state"), **part}
+        if which == "all":
+            return await self._purge_in_order(part, params, timeout)
+        only = {"state": "dead", **part}
         return await self._change_listed("queue.purge", "purged", only, params, timeout)
+
+    async def _purge_in_order(
+        self, only: Mapping[str, Any], how: Mapping[str, Any], timeout: Duration | None
+    ) -> int:
+        """Deletes the items of groups from back to front.
+
+        Deleting a group's first item lets a worker claim the next item, which must be gone by then.
+        """
+        purge = partial(self._change_ids, "queue.purge", "purged", how, timeout)
+        others: list[int] = []
+        blocked: list[int] = []
+        purged = 0
+        async for page in self._pages(only, timeout):
+            purged += await purge([one["id"] for one in page if "group" not in one])
+            for one in page:
+                if "group" in one:
+                    (blocked if one["state"] == "blocked" else others).append(one["id"])
+        ids = others + blocked
+        for end in range(len(ids), 0, -_MAX_IDS):
+            purged += await purge(ids[max(end - _MAX_IDS, 0) : end])
+        return purged
 
     async def drop_keys(self, timeout: Duration | None = None, *, reason: str | None = None) -> int:
         """Deletes the dedupe keys and keeps the items. Returns the number of deleted keys.
@@ -604,13 +634,24 @@ class Queue(HidesInternals, Generic[V]):
         changed = 0
         async for page in self._pages(only, timeout):
             ids = [one["id"] for one in page]
-            try:
-                changed += await self._change(op, counted, {**how, "ids": ids}, timeout)
-            except HoldfastError as error:
-                # All items of the page have finished or changed their state since they were listed.
-                if error.code != "NO_SUCH_ITEM":
-                    raise
+            changed += await self._change_ids(op, counted, how, timeout, ids)
         return changed
+
+    async def _change_ids(
+        self,
+        op: str,
+        counted: str,
+        how: Mapping[str, Any],
+        timeout: Duration | None,
+        ids: list[int],
+    ) -> int:
+        try:
+            return await self._change(op, counted, {**how, "ids": ids}, timeout)
+        except HoldfastError as error:
+            # All of the items have finished or changed their state since they were listed.
+            if error.code == "NO_SUCH_ITEM":
+                return 0
+            raise
 
     async def _change(
         self, op: str, counted: str, how: Mapping[str, Any], timeout: Duration | None
@@ -624,6 +665,11 @@ class Queue(HidesInternals, Generic[V]):
             changed += int(ok[counted])
             if not ok.get("more") or not ok[counted]:
                 return changed
+
+
+def _exceeds_frame(texts: Sequence[str]) -> bool:
+    """The frame is JSON too, and escapes the quotes and backslashes of each text."""
+    return sum(len(one) + one.count("\\") + one.count('"') for one in texts) > FRAME_BYTES
 
 
 def _ms_of_time(at: object) -> int:

@@ -6,6 +6,7 @@ import base64
 import json
 import math
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any, Union
 
 from ..errors import invalid
@@ -14,6 +15,11 @@ Text = Union[str, bytes]
 #: A frame from a client is limited to 4 MiB, including the messages around the parameters.
 FRAME_BYTES = 4_194_304
 _SUFFIX = "Base64"
+_VALUES = ("value", "prevValue")
+#: Longer than any label, which must be text even if it is named "value".
+_LONG = 256
+#: JSON escapes each of these bytes with five more bytes.
+_ESCAPED = bytes(byte for byte in range(32) if byte not in b"\b\t\n\f\r")
 # Messages consist of the copies that `packed` makes, so they contain no cycles.
 _encode = json.JSONEncoder(
     ensure_ascii=False, separators=(",", ":"), allow_nan=False, check_circular=False
@@ -28,7 +34,11 @@ def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
         if value is None:
             continue
         if isinstance(value, str):
-            out[name] = value if value.isascii() else _text(value, path + name)
+            text = value if value.isascii() else _text(value, path + name)
+            if len(text) > _LONG and name in _VALUES and not text.isprintable():
+                _put_bytes(out, name, text.encode("utf-8"))
+            else:
+                out[name] = text
         elif isinstance(value, (int, float)) and math.isfinite(value):
             out[name] = value
         elif isinstance(value, (bytes, bytearray, memoryview)):
@@ -45,10 +55,16 @@ def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
 
 
 def _put_bytes(out: dict[str, Any], name: str, value: bytes) -> None:
-    try:
-        out[name] = value.decode("utf-8")
-    except UnicodeDecodeError:
-        out[name + _SUFFIX] = base64.b64encode(value).decode("ascii")
+    if not (len(value) > _LONG and name in _VALUES and _is_shorter_in_base64(value)):
+        with suppress(UnicodeDecodeError):
+            out[name] = value.decode("utf-8")
+            return
+    out[name + _SUFFIX] = base64.b64encode(value).decode("ascii")
+
+
+def _is_shorter_in_base64(value: bytes) -> bool:
+    """With its escapes, a value within the limit could exceed a frame."""
+    return 5 * (len(value) - len(value.translate(None, _ESCAPED))) > len(value) // 3
 
 
 def _put_list(out: dict[str, Any], name: str, values: Any, path: str) -> None:

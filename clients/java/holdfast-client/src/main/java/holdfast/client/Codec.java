@@ -48,7 +48,8 @@ public interface Codec<T> {
   }
 
   /**
-   * Stores maps, lists, strings, numbers and booleans as JSON. Integers are read as {@code Long}.
+   * Stores maps, lists, strings, numbers and booleans as JSON. Integers are read as {@code Long},
+   * and other numbers as {@code Double}, so push an exact decimal as a string.
    */
   static Codec<Object> json() {
     return of(Json::write, Json::read);

@@ -1,7 +1,10 @@
 package holdfast.client;
 
+import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Optional;
+import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 
 /** Lists and changes the selected items of a queue. */
@@ -29,9 +32,35 @@ final class QueueContents {
   int purge(ItemSelection selection, String reason) {
     // The state spares an item that was requeued or claimed after the listing.
     Fields params = queue.because(reason).with("state", selection.filter.map().get("state"));
-    return batches(resolveKey(selection))
-        .mapToInt(ids -> change("queue.purge", params.with("ids", ids), "purged"))
-        .sum();
+    ToIntFunction<List<Long>> purge =
+        ids -> ids.isEmpty() ? 0 : change("queue.purge", params.with("ids", ids), "purged");
+    ItemSelection resolved = resolveKey(selection);
+    return resolved.ids != null || resolved.filter.has("state")
+        ? batches(resolved).mapToInt(purge).sum()
+        : purgeInOrder(resolved, purge);
+  }
+
+  /**
+   * Deletes the items of groups from back to front. Deleting a group's first item lets a worker
+   * claim the next item, which must therefore be gone already.
+   */
+  private int purgeInOrder(ItemSelection selection, ToIntFunction<List<Long>> purge) {
+    List<Long> grouped = new ArrayList<>();
+    List<Long> blocked = new ArrayList<>();
+    int purged = 0;
+    for (Iterator<List<Fields>> pages = pages(selection).iterator(); pages.hasNext(); ) {
+      List<Long> ungrouped = new ArrayList<>();
+      for (Fields item : pages.next()) {
+        boolean isBlocked = item.text("state").equals("blocked");
+        (isBlocked ? blocked : item.has("group") ? grouped : ungrouped).add(item.number("id"));
+      }
+      purged += purge.applyAsInt(ungrouped);
+    }
+    grouped.addAll(blocked);
+    for (int end = grouped.size(); end > 0; end -= MAX_ITEMS_PER_CHANGE) {
+      purged += purge.applyAsInt(grouped.subList(Math.max(end - MAX_ITEMS_PER_CHANGE, 0), end));
+    }
+    return purged;
   }
 
   Optional<Fields> find(String key) {
