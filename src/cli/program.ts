@@ -206,7 +206,7 @@ function acceptsMonth(option: Option): boolean {
   }
 }
 
-function warn(message: string): void {
+export function warn(message: string): void {
   if (isJsonAsked()) process.stderr.write(`${JSON.stringify({ event: "warning", message })}\n`);
   else say(message);
 }

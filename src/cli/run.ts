@@ -5,7 +5,7 @@ import { buildVersion } from "holdfast-protocol";
 import { split } from "./command-line.js";
 import { CLUSTER, commandsFor, OTHERS } from "./commands/table.js";
 import { endWithOutput } from "./output/reader.js";
-import { withUsageCode } from "./program.js";
+import { warn, withUsageCode } from "./program.js";
 
 const version = (): string =>
   buildVersion(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
@@ -16,6 +16,10 @@ before or after the command name.
 Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.
 Every node serves a web UI at /ui, by default http://127.0.0.1:2379/ui.
 The manual is at /docs/, by default http://127.0.0.1:2379/docs/.`;
+
+const NOT_UTF_8 =
+  "an argument contains U+FFFD, which replaces bytes that are not valid UTF-8; convert the " +
+  "argument with iconv, or pass a value on standard input";
 
 /**
  * Commands that users of other tools may try. Without special handling, commander would suggest
@@ -61,6 +65,8 @@ export async function run(argv: readonly string[]): Promise<void> {
   process.stderr.on("error", () => {});
   // Treat an empty variable as unset.
   if (process.env.HOLDFAST_ENDPOINTS === "") delete process.env.HOLDFAST_ENDPOINTS;
+  // Node has already replaced the invalid bytes, so the original cannot be passed on.
+  if (process.stderr.isTTY && argv.some(word => word.includes("\ufffd"))) warn(NOT_UTF_8);
   const { own, afterDashes } = split(argv);
   const holdfast = await program(own[0] ?? "", afterDashes);
   await holdfast.parseAsync([...own], { from: "user" });

@@ -166,7 +166,7 @@ export const OPERATION_TABLE = {
   "queue.dropkeys":     write("dedup",    "prompt",   "quorum",  "items",     "user",   "audit", "normal"),
   "queue.configure":    write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "queue.find":          read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
-  "queue.cancel":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
+  "queue.cancel":       write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "queue.tenants":       read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
   "queue.configuretenants": write("dedup", "prompt",  "quorum",  "set",       "user",   "audit", "normal"),
   "queue.limittenant":  write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),

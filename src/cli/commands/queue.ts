@@ -11,7 +11,9 @@ import { painted, wrap } from "../output/terminal.js";
 import { allPages } from "../pages.js";
 import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "../program.js";
 import { dropQueueKeys } from "./drop-keys.js";
+import { confirmsExpiry } from "./keep-dead.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
+import { checkKeyOption } from "./queue-key-option.js";
 import { cancel, find } from "./queue-keys.js";
 import { prioritiesTable, prioritiesText } from "./queue-priority-text.js";
 import { push } from "./queue-push.js";
@@ -291,10 +293,22 @@ function configure(): Command {
     .option("--reason <text>", "reason for --pause, shown by queue list and why")
     .option("--owner <text>", "your name, recorded with --pause (default user@host)")
     .option("--resume", "resume a paused queue");
+  return withConfigureAction(command);
+}
+
+function withConfigureAction(command: Command): Command {
+  let keepDead = "";
+  command.on("option:keep-dead", (text: string) => {
+    keepDead = text;
+  });
   return action<ConfigureOptions>(command, ([name = ""], options) =>
-    withContext(options, async ({ client, json, print, printJson }) => {
+    withContext(options, async ({ client, json, print, printJson, say }) => {
       const changed = settingsFrom(options);
       const queue = client.queue(name);
+      if (!(await confirmsExpiry(queue, keepDead))) {
+        say("nothing was changed");
+        return EXIT.negative;
+      }
       const isAsked = Object.keys(changed).length === 0;
       const settings = isAsked
         ? (await queue.inspect()).settings
@@ -329,6 +343,6 @@ const queue: MakeCommand = command =>
     purge(),
     dropQueueKeys(),
     configure(),
-  ]);
+  ]).hook("preAction", (_queue, member) => checkKeyOption(member));
 
 export const queueCommands: readonly MakeCommand[] = [queue, seq, sequence];

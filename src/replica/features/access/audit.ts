@@ -16,6 +16,7 @@ const SHOWN_TEXTS: ReadonlySet<string> = new Set([
   "name",
   "names",
   "key",
+  "dedupeKey",
   "prefix",
   "rangeEnd",
   "job",
