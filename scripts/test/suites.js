@@ -241,6 +241,13 @@ export const SUITES = [
     ],
   },
   {
+    name: "bytes",
+    about: "all clients and APIs return the bytes that any other has stored",
+    files: e2e("bytes."),
+    needs: FOR_MIXES,
+    covers: [...src("protocol", "api"), "clients/", "scripts/bundle", "test/e2e/bytes/"],
+  },
+  {
     name: "released",
     about: "the previous release's client tests that have changed since, against this build",
     step: "released",
@@ -389,6 +396,14 @@ export const SUITES = [
     covers: [],
   },
   {
+    name: "released-clients",
+    about: "the previous release's client libraries, against this build's nodes (release check)",
+    isForRelease: true,
+    files: tests("compat", "released-clients"),
+    needs: ["git-history", ...FOR_MIXES],
+    covers: [],
+  },
+  {
     name: "recorded-logs",
     about: "the recorded logs reach every function that applies commands (release check)",
     isForRelease: true,
@@ -447,6 +462,7 @@ export const ON_NODE_20 = [
     "client",
     "discovery",
     "late-lookup",
+    "failed-lookup",
     "leaks",
     "loading",
     "logging",

@@ -13,6 +13,10 @@ export interface ReleasedPrograms {
   readonly server: string;
   /** Runs `backup restore` and the other commands that need no node. */
   readonly offline: string;
+  /** The bundle of the TypeScript client for Node. */
+  readonly client: string;
+  /** The release's tree, which contains the other clients. */
+  readonly sources: string;
 }
 
 /** The programs read their version from the package.json two levels above this folder. */
@@ -27,10 +31,12 @@ const run = (command: string, args: string[], cwd: string) =>
  * it used the same major versions.
  */
 export async function programsOf({ commit = "" }: Release): Promise<ReleasedPrograms> {
-  const home = join(ROOT, `node_modules/.released-${commit}`);
+  const home = join(ROOT, `node_modules/.release-${commit}`);
   const programs = {
     server: join(home, BUNDLES, "server.cjs"),
     offline: join(home, BUNDLES, "offline.cjs"),
+    client: join(home, BUNDLES, "client.cjs"),
+    sources: home,
   };
   if (existsSync(home)) return programs;
   // Atomic: another test file may build it at the same time.
@@ -63,10 +69,14 @@ async function bundle(root: string): Promise<void> {
     root,
     configFile: false,
     logLevel: "error",
-    resolve: { conditions },
+    resolve: {
+      conditions,
+      // The native decoder, which was never shipped, treats byte order marks differently.
+      alias: [{ find: /^msgpackr$/, replacement: join(ROOT, "node_modules/msgpackr/index.js") }],
+    },
     ssr: {
       noExternal: true,
-      external: ["bufferutil", "utf-8-validate", "msgpackr-extract"],
+      external: ["bufferutil", "utf-8-validate"],
       resolve: { conditions },
     },
     build: {
@@ -77,7 +87,9 @@ async function bundle(root: string): Promise<void> {
         input: {
           server: join(root, "src/server/main.ts"),
           offline: join(root, "src/server/offline/main.ts"),
+          client: join(root, "clients/typescript/node/index.ts"),
         },
+        preserveEntrySignatures: "strict",
         output: {
           format: "cjs",
           entryFileNames: "[name].cjs",

@@ -68,6 +68,7 @@ describe("npm test", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
     const long = ["seeds", "bugs", "mixes-long", "limits", "memory", "job-kills", "job-history"];
     const withFiles = [
+      "released-clients",
       "recorded-logs",
       "public-names",
       "file-systems",
@@ -89,6 +90,7 @@ describe("npm test", () => {
       "test/compat/log-coverage.test.ts",
       "test/compat/planted-breaks.test.ts",
       "test/compat/public-names.test.ts",
+      "test/compat/released-clients.test.ts",
       "test/e2e/artifacts.test.ts",
       "test/e2e/file-systems.test.ts",
       "test/e2e/reference.test.ts",
@@ -107,9 +109,9 @@ describe("npm test", () => {
     ["CONTRIBUTING.md", []],
     [
       "clients/python/src/holdfast_client/__init__.py",
-      ["examples", "python", "languages", "mixes", "released"],
+      ["examples", "python", "languages", "mixes", "bytes", "released"],
     ],
-    ["clients/java/pom.xml", ["examples", "java", "languages", "mixes", "released"]],
+    ["clients/java/pom.xml", ["examples", "java", "languages", "mixes", "bytes", "released"]],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
