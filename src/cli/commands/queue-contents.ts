@@ -86,8 +86,12 @@ const labelsText = ({ labels = {} }: StoredItem): string =>
     .join(",");
 
 /** An item keeps its error through a crash, so the error alone would mislead. */
-const errorText = ({ error = "", crashes }: StoredItem): string =>
-  crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
+function errorText({ error = "", crashes, superseded }: StoredItem): string {
+  const text =
+    crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
+  // A new column or state would break scripts that read the table.
+  return superseded ? `superseded${text && "; "}${text}` : text;
+}
 
 type Column = readonly [title: string, cellOf: (item: StoredItem) => string];
 

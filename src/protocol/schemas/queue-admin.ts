@@ -272,6 +272,9 @@ export const ListedItem = record({
   dedupeKey: Type.Optional(
     text("The dedupe key that the item holds. Listings show only keys with a mode."),
   ),
+  superseded: Type.Optional(
+    flag("Present if the node knows that the item's key has a newer value, or was cancelled."),
+  ),
   priority: Type.Optional(
     Type.Union([Type.Literal("high"), Type.Literal("normal"), Type.Literal("low")], {
       description: "The level that the item got at its push. Present in queues with priorities.",

@@ -118,20 +118,26 @@ export function push(
   pushed: PushedItem,
   holder: KeyHolder | undefined,
 ): number {
-  const item = addItem(state, queue, pushed);
+  const replaced = holder && replacedItem(holder);
+  const item = addItem(state, queue, pushed, replaced);
 
   // The replaced item goes second, so that its tenant is not deleted and keeps its turn.
   if (holder !== undefined) {
     state.workQueues.freeKey(holder.key);
-    const replaced = replacedItem(holder);
     if (replaced !== undefined) remove(state, queue, replaced, "deleted");
+    else if (holder.item !== undefined) state.workQueues.observer.itemSuperseded(holder.item);
   }
 
   if (item.dedupeKey !== "") state.workQueues.takeKey(newKey(item, pushed));
   return item.id;
 }
 
-function addItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): QueueItem {
+function addItem(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  pushed: PushedItem,
+  replaced: QueueItem | undefined,
+): QueueItem {
   const { workQueues } = state;
   const name = tenantToJoin(queue.tenantConfig, pushed.labels);
   const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
@@ -139,6 +145,7 @@ function addItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): 
   const priority = pushedPriority(queue, pushed) ?? "normal";
   const item = atPriority(inTenant(newItem(state, pushed, queue.number, id), tenant), priority);
   if (priority !== "normal") workQueues.addLevels(queue, item);
+  if (replaced !== undefined) workQueues.observer.itemReplaced(queue, replaced, item);
 
   if (item.dueMs > 0 || item.atMs > 0) transition(state, queue, null, item);
   else enqueue(state, queue, null, { ...item, groupPosition: id });

@@ -123,7 +123,8 @@ function claimableSinceMs(
   const item = workQueues.item(queue, id);
   if (item === undefined) return null;
   const tenant = queue.tenants?.of(item);
-  return Math.max(item.sinceMs, tenant === undefined ? 0 : observed.ofTenant(tenant).changedMs);
+  const sinceMs = item.sinceMs - observed.replacements.waitedMs(item);
+  return Math.max(sinceMs, tenant === undefined ? 0 : observed.ofTenant(tenant).changedMs);
 }
 
 function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | null {

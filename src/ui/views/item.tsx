@@ -71,6 +71,7 @@ function Facts({ name, item }: ItemProps) {
           ))}
         </Fact>
       )}
+      {item.superseded && <Fact label="Superseded">By a later push of its key</Fact>}
       {item.crashes && <Fact label="Worker crashes in a row">{item.crashes}</Fact>}
       {numbers.length > 0 && (
         <Fact label="Sequence numbers">

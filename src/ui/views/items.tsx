@@ -80,6 +80,7 @@ const ItemRow = ({
           </code>
         </div>
       ))}
+      {item.superseded && <div class="bad">Superseded by a later push of its key</div>}
       {item.crashes && <div class="bad">Worker crashes in a row: {item.crashes}</div>}
       {item.error !== undefined && (
         <div class="bad">

@@ -258,6 +258,8 @@ export interface StoredItem {
   readonly group?: string;
   /** Present while the item holds its dedupe key. Listings show only keys with a mode. */
   readonly dedupeKey?: string;
+  /** Present if the node knows that the item's key has a newer value, or was cancelled. */
+  readonly superseded?: boolean;
   /** Present in a queue with priorities. */
   readonly priority?: "high" | "normal" | "low";
   readonly attempt: number;

@@ -208,6 +208,11 @@ function expiryText({ nowMs }: Moment, { settings }: WorkQueueView, { first }: D
   return `The queue deletes dead items after ${formatDuration(keepDeadMs)}, and the next item expires in ${left}. `;
 }
 
+const repairText = (superseded: number): string =>
+  superseded === 0
+    ? "requeue or delete the items."
+    : `delete the ${plural(superseded, "item")} that the listing marks as superseded, before you requeue any other. Their keys were pushed again, so requeueing them would run outdated values.`;
+
 function deadItems(
   state: ObservedState,
   moment: Moment,
@@ -215,7 +220,8 @@ function deadItems(
   dead: DeadItems,
 ): Finding {
   const summary = `${plural(dead.count, "item")} failed and will not be retried.`;
-  const { groups, recent } = countDeaths(state, queue.name, moment.nowMs - RECENT_DEATH_MS);
+  const deaths = countDeaths(state, queue.name, moment.nowMs - RECENT_DEATH_MS);
+  const { groups, recent, superseded } = deaths;
   const spread = dead.count > 1 && groups > 0 ? `This affects ${plural(groups, "group")}. ` : "";
   const lately =
     recent < dead.count ? `${plural(recent, "item")} failed in the last 24 hours. ` : "";
@@ -231,9 +237,9 @@ function deadItems(
     // Old items that are kept on purpose must not make new failures look small.
     affectedCount: recent,
     advice: lacksError(dead.last)
-      ? `${NO_ERROR} Then requeue or delete the items.`
-      : "Check the errors, then requeue or delete the items.",
-    action: "requeue",
+      ? `${NO_ERROR} Then ${repairText(superseded)}`
+      : `Check the errors, then ${repairText(superseded)}`,
+    ...(superseded === 0 ? { action: "requeue" } : {}),
     ...command(moment, "queue", "items", queue.name, "--dead"),
   };
 }

@@ -16,6 +16,7 @@ import {
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { shownText, waiting } from "../findings/words.js";
 import { missingTenant } from "./missing-tenant.js";
+import { groupOrderAdvice, levelsText } from "./priority-texts.js";
 import {
   claimsText,
   distinct,
@@ -83,7 +84,7 @@ export function tenantFindings(
   summary: TenantSummary,
 ): Finding[] {
   const { limited, stalled, delayed, paused, longPaused, full, sharedWaiting } = summary;
-  const queue = { moment, declaredMs: declaredWaitMs(state, name), sharedWaiting };
+  const queue = { state, name, moment, declaredMs: declaredWaitMs(state, name), sharedWaiting };
   const describe = (
     all: Affected,
     words: (problem: Problem) => Words,
@@ -113,6 +114,9 @@ export function tenantFindings(
 }
 
 interface Problem {
+  readonly state: ObservedState;
+  /** The name of the queue. */
+  readonly name: string;
   readonly moment: Moment;
   readonly declaredMs: number;
   readonly tenants: number;
@@ -180,11 +184,15 @@ function limitedSummary({ moment, tenants, worst, stalled }: Problem): string {
 }
 
 function limitedTenants(problem: Problem): Words {
+  const { state, name, moment, declaredMs } = problem;
+  const levels = levelsText(state, moment, name);
+  const details = waitsText(problem, limitText) + (levels && ` In the whole queue:${levels}`);
+  const advice = adviceFor(problem, one => limitAdvice(moment, one), RAISE_LIMIT);
   return {
     code: "tenant-limited",
-    severity: problem.declaredMs > 0 ? "warning" : "notice",
-    ...stated(limitedSummary(problem), waitsText(problem, limitText)),
-    advice: adviceFor(problem, one => limitAdvice(problem.moment, one), RAISE_LIMIT),
+    severity: declaredMs > 0 ? "warning" : "notice",
+    ...stated(limitedSummary(problem), details),
+    advice: [...groupOrderAdvice(state, moment, name, declaredMs), advice].join(" "),
   };
 }
 

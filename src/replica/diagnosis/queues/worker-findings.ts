@@ -13,6 +13,7 @@ import {
 import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
+import { failingKeys } from "./failing-keys.js";
 import { oldBacklog } from "./old-backlog.js";
 import { ofTenant, outcomesOf, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
@@ -46,7 +47,8 @@ export function workerFindings(
   if (queue.settings.paused || moment.isQuiet) return stuck === null ? [] : [stuck];
   const slow =
     withoutWorker(state, moment, queue, tenants) ??
-    oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
+    oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants) ??
+    failingKeys(state, moment, queue);
   return [stuck, slow].filter(one => one !== null);
 }
 

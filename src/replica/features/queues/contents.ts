@@ -91,6 +91,7 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
     return Object.assign(
       itemView(core, item),
       isListed ? { dedupeKey } : {},
+      state.observed.superseded.has(item) ? { superseded: true } : {},
       hasPriorities ? { priority: priorityOf(item) } : {},
     );
   };

@@ -12,16 +12,10 @@ import type { WorkQueue } from "../work-queue.js";
 import { GroupDeaths } from "./deaths.js";
 import { advancedMs, byLevel, type LevelWaits, longestSinceMs, QueueLevels } from "./levels.js";
 import { ObservedTenant } from "./observed-tenant.js";
+import { Replacements } from "./replacements.js";
 import { RetryCounts } from "./retry-counts.js";
-import {
-  awaitsRetry,
-  earlier,
-  RetryWaits,
-  sumOf,
-  type WaitCount,
-  Waits,
-  waitingSinceMs,
-} from "./waits.js";
+import { SupersededItems } from "./superseded.js";
+import { awaitsRetry, earlier, RetryWaits, sumOf, type WaitCount, Waits } from "./waits.js";
 
 class ObservedQueue {
   /** The cluster time at which an attempt last ended, or 0. */
@@ -44,7 +38,11 @@ export class QueueObservations implements QueueObserver {
   readonly waits = { high: new Waits(), normal: new Waits(), low: new Waits() };
   readonly retryWaits = new RetryWaits();
   readonly retryCounts = new RetryCounts();
+  readonly replacements = new Replacements();
+  readonly superseded = new SupersededItems();
   readonly #nowMs: () => number;
+  /** The start of the wait that the last changed item had before its change. */
+  #waitedSinceMs: number | null = null;
 
   /** `nowMs` returns the cluster time. */
   constructor(nowMs: () => number) {
@@ -93,7 +91,12 @@ export class QueueObservations implements QueueObserver {
 
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const { tenant: owner = queue.number, priority } = (item ?? prev) as QueueItem;
-    this.waits[priority ?? "normal"].put(owner, prev, item);
+    const { replacements } = this;
+    this.#waitedSinceMs = replacements.waitingSinceMs(prev);
+    replacements.put(prev, item);
+    const sinceMs = replacements.waitingSinceMs(item);
+    this.waits[priority ?? "normal"].move(owner, this.#waitedSinceMs, sinceMs);
+    this.superseded.put(prev, item);
     this.retryWaits.put(owner, prev, item);
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
@@ -113,6 +116,15 @@ export class QueueObservations implements QueueObserver {
     item: QueueItem | null,
   ): void {
     levels.lowAdvancedMs = Math.max(levels.lowAdvancedMs, advancedMs(prev, item, this.#nowMs()));
+  }
+
+  itemReplaced({ settings }: WorkQueue, prev: QueueItem, next: QueueItem): void {
+    this.replacements.carry(prev, next, settings.maxAttempts, this.#nowMs());
+    this.retryWaits.carry(prev, next, this.#nowMs());
+  }
+
+  itemSuperseded(item: QueueItem): void {
+    this.superseded.add(item);
   }
 
   attemptEnded(queue: WorkQueue): void {
@@ -161,9 +173,9 @@ export class QueueObservations implements QueueObserver {
   ): number | null {
     if (counts.ready + counts.blocked === 0) return null;
     // The index is searched only if the longest wait may have ended.
-    return prev !== null && longestMs !== null && waitingSinceMs(prev) === longestMs
+    return prev !== null && longestMs !== null && this.#waitedSinceMs === longestMs
       ? this.waits[priorityOf(prev)].earliestMs(record.number)
-      : earlier(longestMs, waitingSinceMs(item));
+      : earlier(longestMs, this.replacements.waitingSinceMs(item));
   }
 
   tenantUpdated(queue: WorkQueue, tenant: Tenant, heldBy: Hold | null, claimable: number): void {

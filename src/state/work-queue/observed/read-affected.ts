@@ -1,5 +1,6 @@
 /** Reads how many items and groups a queue's problems affect. No read scans the items. */
 import type { ObservedState } from "../../observed-state.js";
+import type { FailingKeys } from "./replacements.js";
 import { NO_RETRIES, type Retries } from "./retry-counts.js";
 import type { WaitCount } from "./waits.js";
 
@@ -24,16 +25,30 @@ export function retriesOf(
   return queue === undefined ? NO_RETRIES : observed.retryCounts.ofQueue(queue.number);
 }
 
-/** Counts the groups of the dead items that block nothing, and the items that died after a time. */
+/** Returns null unless a key that keeps failing through its replacements has failed after a time. */
+export function failingKeysOf(
+  { observed, workQueues }: ObservedState,
+  name: string,
+  afterMs: number,
+): FailingKeys | null {
+  const queue = workQueues.get(name);
+  return queue === undefined ? null : observed.replacements.failingKeys(queue.number, afterMs);
+}
+
+/**
+ * Describes the dead items that block nothing: their groups, the items that died after a time, and
+ * the items that a later push has superseded.
+ */
 export function countDeaths(
   { observed, workQueues }: ObservedState,
   name: string,
   afterMs: number,
-): { readonly groups: number; readonly recent: number } {
+): { readonly groups: number; readonly recent: number; readonly superseded: number } {
   const queue = workQueues.get(name);
-  if (queue === undefined) return { groups: 0, recent: 0 };
+  if (queue === undefined) return { groups: 0, recent: 0, superseded: 0 };
   return {
     groups: observed.deaths.countGroups(queue.number),
     recent: workQueues.deathOrder.countAfter(queue.number, afterMs),
+    superseded: observed.superseded.countDead(queue.number),
   };
 }

@@ -66,10 +66,8 @@ export function waitingSinceMs(item: QueueItem | null): number | null {
 
 /** The waits of ready and blocked items. */
 export class Waits extends WaitStarts {
-  /** `prev` and `item` have the same meaning as in `transition`. */
-  put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {
-    const fromMs = waitingSinceMs(prev);
-    const toMs = waitingSinceMs(item);
+  /** Changes the start of an item's wait. Null means that the item is not waiting. */
+  move(queue: number, fromMs: number | null, toMs: number | null): void {
     if (fromMs === toMs) return;
     if (fromMs !== null) this.count(queue, fromMs, -1);
     if (toMs !== null) this.count(queue, toMs, 1);
@@ -88,6 +86,13 @@ export const awaitsRetry = (item: QueueItem): boolean =>
 export class RetryWaits extends WaitStarts {
   /** The total of each item's finished delays, by item id. */
   readonly #earlierMs = new Map<number, number>();
+
+  /** Lets the replacement of an item continue that item's wait. */
+  carry(prev: QueueItem, next: QueueItem, nowMs: number): void {
+    const currentMs = awaitsRetry(prev) ? nowMs - prev.sinceMs : 0;
+    const earlierMs = (this.#earlierMs.get(prev.id) ?? 0) + currentMs;
+    if (earlierMs > 0) this.#earlierMs.set(next.id, earlierMs);
+  }
 
   /** `prev` and `item` have the same meaning as in `transition`. */
   put(queue: number, prev: QueueItem | null, item: QueueItem | null): void {

@@ -1,0 +1,33 @@
+/** The finding about keys whose items would be dead if pushes did not keep replacing them. */
+import { plural } from "holdfast-protocol";
+import { failingKeysOf, type ObservedState, type WorkQueueView } from "../../../state/index.js";
+import { command, type Finding, type Moment, stated } from "../findings/finding.js";
+import { shownText } from "../findings/words.js";
+import { RECENT_DEATH_MS } from "./times.js";
+
+export function failingKeys(
+  state: ObservedState,
+  moment: Moment,
+  { name, settings, counts }: WorkQueueView,
+): Finding | null {
+  const keys = failingKeysOf(state, name, moment.nowMs - RECENT_DEATH_MS);
+  if (keys === null) return null;
+
+  const { count, error } = keys;
+  const last = error === "" ? "" : ` Last error: "${shownText(moment.bytes, error)}".`;
+  return {
+    kind: "queue",
+    name,
+    code: "backlog-old",
+    severity: "warning",
+    ...stated(
+      `The items of ${plural(count, "dedupe key")} keep failing.`,
+      `Each key has failed at least ${plural(settings.maxAttempts, "time")} in a row, but new pushes keep its item from staying dead.${last}`,
+    ),
+    waitingCount: counts.ready + counts.blocked,
+    affectedCount: count,
+    advice:
+      "Check the errors and the workers' logs, and fix the cause. The newest values are retried automatically.",
+    ...command(moment, "queue", "items", name),
+  };
+}
