@@ -45,10 +45,20 @@ func DedupeUntilFinished(key string, window time.Duration) PushOption {
 	return dedupeWithMode("untilFinished", key, window)
 }
 
-// DedupeReplace atomically deletes the key's waiting item, and gives the key to the new item. With
-// [Delay] this debounces, and with [At] it reschedules. The push is never dropped, so add a [Group]
-// if the item must not run beside a predecessor that is already running. The key must not be empty,
-// and the caller needs the permission write.
+// DedupeLatest runs the key with its newest value. The push changes the key's waiting item, or adds
+// an item that waits for the key's running item. With [Delay] this debounces, and with [At] it
+// reschedules. The key must not be empty, and the caller needs the permission write.
+func DedupeLatest(key string) PushOption { return dedupeWithMode("latest", key, 0) }
+
+// MaxDelay limits how long after its first push further pushes with [DedupeLatest] can postpone an
+// item. The default is ten times the [Delay].
+func MaxDelay(d time.Duration) PushOption {
+	return func(item fields) { item["maxDelayMs"] = millis(max(d, 0)) }
+}
+
+// DedupeReplace atomically deletes the key's waiting item, and adds the new item at the end of the
+// queue. An item that is already running continues, and can be retried. Most programs need
+// [DedupeLatest] instead. The key must not be empty, and the caller needs the permission write.
 func DedupeReplace(key string) PushOption { return dedupeWithMode("replace", key, 0) }
 
 func dedupeWithMode(mode, key string, window time.Duration) PushOption {
@@ -129,6 +139,7 @@ func (q *Queue[T]) PushBatch(
 		if item["heldBy"] != nil {
 			return nil, invalid("PushHeldBy guards a whole batch; pass it to PushBatch, not to an item")
 		}
+		q.warnOfDroppedLabels(ctx, item, shared)
 		inherit(item, shared)
 		if err := q.completeItem(ctx, item, one.Value); err != nil {
 			return nil, err
@@ -158,13 +169,30 @@ func applyPushOptions(options []PushOption) fields {
 }
 
 // inherit adds the shared options that item lacks. Delay and At exclude each other, so an item that
-// has either one inherits neither. A dedupe mode belongs to the key with which it was given.
+// has either one inherits neither. A dedupe mode belongs to the key with which it was given,
+// and MaxDelay belongs to the items with DedupeLatest.
 func inherit(item, shared fields) {
 	hasTime, hasKey := item["delayMs"] != nil || item["atMs"] != nil, item["dedupeKey"] != nil
+	hasMaxDelay := item["maxDelayMs"] != nil
 	for name, value := range shared {
 		isExcluded := hasTime && (name == "delayMs" || name == "atMs") || hasKey && name == "dedupeMode"
 		if item[name] == nil && !isExcluded {
 			item[name] = value
+		}
+	}
+	if !hasMaxDelay && item["dedupeMode"] != "latest" {
+		delete(item, "maxDelayMs")
+	}
+}
+
+// warnOfDroppedLabels must be called before item inherits from shared.
+func (q *Queue[T]) warnOfDroppedLabels(ctx context.Context, item, shared fields) {
+	own, hasOwn := item["labels"].(map[string]string)
+	defaults, _ := shared["labels"].(map[string]string)
+	for name := range defaults {
+		if _, isKept := own[name]; hasOwn && !isKept {
+			q.c.warnOnce(ctx, "holdfast: an item does not get a label of its batch, because its own "+
+				"labels replace those of the batch; repeat the label in the item", "queue", q.name, "label", name)
 		}
 	}
 }
@@ -197,7 +225,7 @@ func (q *Queue[T]) completeItem(ctx context.Context, item fields, value T) error
 	}
 	if item["dedupeKey"] == "" {
 		if item["dedupeMode"] != nil {
-			return invalid("the key of DedupeReplace or DedupeUntilFinished is empty; pass a key, or omit the option")
+			return invalid("the key of a dedupe mode is empty; pass a key, or omit the option")
 		}
 		delete(item, "dedupeKey")
 		delete(item, "dedupeMs")

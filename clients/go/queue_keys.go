@@ -11,8 +11,8 @@ type FoundItem[T any] struct {
 	Value T
 }
 
-// Find returns the item that holds a dedupe key, without claiming it. An item holds the key of
-// [DedupeUntilFinished] or [DedupeReplace] even while it is claimed or dead. If the value cannot be
+// Find returns the item that holds a dedupe key, without claiming it. An item holds a key with a
+// mode, such as [DedupeLatest], even while it is claimed or dead. If the value cannot be
 // decoded, Find returns the rest of the item together with an error.
 func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], found bool, err error) {
 	w, err := q.find(ctx, key)
@@ -59,7 +59,8 @@ type Cancellation struct {
 }
 
 // Cancel atomically deletes the item that holds a dedupe key, and frees the key. By default, it
-// spares an item that is running. The caller needs the permission write.
+// spares an item that is running, but with [DedupeLatest] that item is not retried. The caller needs
+// the permission write.
 func (q *Queue[T]) Cancel(ctx context.Context, key string, o CancelOptions) (Cancellation, error) {
 	var result Cancellation
 	err := q.call(ctx, "queue.cancel", fields{"dedupeKey": key, "includeRunning": o.IncludeRunning}, &result)

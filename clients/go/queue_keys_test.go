@@ -34,6 +34,20 @@ func TestAnItemIsReplacedFoundAndCancelledByKey(t *testing.T) {
 	wantEqual(t, "with IncludeRunning", cancel(true).Outcome, ItemInterrupted)
 }
 
+func TestAKeyRunsWithItsLatestValue(t *testing.T) {
+	c, ctx, name := connect(t)
+	queue, latest := NewQueue[int](c, name), DedupeLatest("k")
+	first := must(queue.Push(ctx, 1, latest, Delay(time.Hour)))
+	_, err := queue.Push(ctx, 2, latest, Delay(time.Hour), MaxDelay(time.Minute))
+	wantEqual(t, "the code for a short MaxDelay", codeOf(err), "INVALID_PARAMETER")
+	wantEqual(t, "a change", must(queue.Push(ctx, 2, latest)), first)
+	running := must(queue.Claim(ctx, 1))[0]
+	batch := []BatchItem[int]{{3, []PushOption{latest}}, {4, []PushOption{Delay(time.Hour)}}}
+	must(queue.PushBatch(ctx, batch, MaxDelay(time.Hour)))
+	check(running.Fail(ctx, errors.New("invalid")))
+	wantEqual(t, "the items", fmt.Sprint(running.Value, " ", valuesOf(ctx, queue, AllItems())), "2 3 4")
+}
+
 func TestAPlainKeyTakesNoModeFromAnotherOption(t *testing.T) {
 	c, ctx, name := connect(t)
 	queue, plain := NewQueue[int](c, name), Dedupe("k", 0)

@@ -27,4 +27,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "Queues can have priorities.",
     ],
   },
+  {
+    format: 11,
+    release: "0.11.0",
+    enables: ["Queue items can be debounced with the dedupe mode latest."],
+  },
 ];

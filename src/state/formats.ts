@@ -323,4 +323,9 @@ export const SINCE = {
   deadItemsExpire: 10,
   /** A queue can have three priorities, which a label names. */
   priorities: 10,
+
+  // Format 11 (not released)
+
+  /** A push can have the dedupe mode `latest` (`work-queue/latest.ts`). */
+  latestValues: 11,
 } as const;

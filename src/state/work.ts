@@ -25,7 +25,7 @@ export function pushWork(
 ): number {
   let work = items.length * WORK.change;
   for (const { labels, dedupeMode } of items) {
-    if (dedupeMode === "replace") work += WORK.change;
+    if (dedupeMode === "replace" || dedupeMode === "latest") work += WORK.change;
     if (labels !== undefined) work += Object.keys(labels).length * LABEL_WORK;
   }
   return work;

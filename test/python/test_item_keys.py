@@ -22,6 +22,21 @@ def test_a_waiting_item_is_replaced_and_cancelled(holdfast):
     assert queue.cancel(KEY) == Cancellation("not_found", None)
 
 
+def test_a_key_runs_with_its_latest_value(holdfast):
+    queue, latest = holdfast.queue("q"), {"dedupe_key": KEY, "dedupe_mode": "latest"}
+    first = queue.push(1, **latest, delay="1h", max_delay="2h")
+    with pytest.raises(HoldfastError, match="less than the delay"):
+        queue.push(2, **latest, delay="1h", max_delay="1m")
+    with pytest.raises(HoldfastError, match="less than the delay"):
+        queue.push_all([2], dedupe_key=str, dedupe_mode="latest", delay="1h", max_delay="1m")
+    assert queue.push(2, **latest) == first
+    [item] = queue.claim()
+    queue.push(3, **latest)
+    assert queue.claim(wait=0) == []
+    item.nack()
+    assert (item.value, [one["value"] for one in queue.items()]) == (2, ["3"])
+
+
 def test_a_running_item_is_interrupted_only_on_request(holdfast):
     queue = holdfast.queue("q")
     queue.push(1, dedupe_key=KEY, dedupe_mode="until_finished", dedupe=0)

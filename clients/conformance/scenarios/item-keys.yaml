@@ -31,3 +31,20 @@
     - { answer: push, error: UNKNOWN_FIELD }
     - { result: replace, error: UNKNOWN_FIELD }
     - { untold: queue.push }
+
+- name: a push of a key's latest value is retried with the same id and its longest delay
+  why: a second execution would overwrite a newer value
+  hold: [queue.push]
+  steps:
+    - call: latest
+      do: call
+      op: queue.push
+      params: { name: q, value: "1", dedupeKey: k, dedupeMode: latest, maxDelayMs: 60000 }
+    - { request: push, op: queue.push }
+    - { cut: true }
+    - request: resent
+      op: queue.push
+      again: push
+      params: { dedupeMode: latest, maxDelayMs: 60000 }
+    - { answer: resent, ok: { id: 3 } }
+    - { result: latest }

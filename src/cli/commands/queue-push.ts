@@ -7,7 +7,11 @@ import { action, clusterCommand, durationMs } from "../program.js";
 import { itemsIn, type Lines } from "./queue-lines.js";
 import { type Labels, label, wallTimeMs } from "./queue-values.js";
 
-const DEDUPE_MODES = { "until-finished": "untilFinished", replace: "replace" } as const;
+const DEDUPE_MODES = {
+  "until-finished": "untilFinished",
+  latest: "latest",
+  replace: "replace",
+} as const;
 
 interface PushOptions extends CommonOptions {
   readonly file?: string;
@@ -15,6 +19,7 @@ interface PushOptions extends CommonOptions {
   readonly group?: string;
   readonly label?: Labels;
   readonly delay?: number;
+  readonly maxDelay?: number;
   readonly at?: number;
   readonly dedupe?: string;
   readonly dedupeFor?: number;
@@ -47,6 +52,7 @@ const fieldsOf = ({
   group,
   label: labels,
   delay,
+  maxDelay,
   at,
   dedupe,
   dedupeFor,
@@ -55,6 +61,7 @@ const fieldsOf = ({
   ...(group === undefined ? {} : { group }),
   ...(labels === undefined ? {} : { labels }),
   ...(delay === undefined ? {} : { delayMs: delay }),
+  ...(maxDelay === undefined ? {} : { maxDelayMs: maxDelay }),
   ...(at === undefined ? {} : { atMs: at }),
   ...(dedupe === undefined ? {} : { dedupeKey: dedupe }),
   ...(dedupeFor === undefined ? {} : { dedupeMs: dedupeFor }),
@@ -131,9 +138,15 @@ export function push(): Command {
     .addOption(
       new Option(
         "--dedupe-mode <mode>",
-        "keep the key until the item has finished; replace deletes the key's waiting item " +
-          "instead of dropping the push",
+        "keep the key until the item has finished; latest runs the key with its newest value, " +
+          "and replace deletes the key's waiting item and adds a new item",
       ).choices(Object.keys(DEDUPE_MODES)),
+    )
+    .option(
+      "--max-delay <duration>",
+      "with the mode latest, how long further pushes can postpone the item " +
+        "(default 10 times --delay)",
+      durationMs,
     );
   return action<PushOptions>(command, async ([name = "", text], options) => {
     const { file, lines = false, dedupe, dedupeFor } = options;
@@ -148,6 +161,10 @@ export function push(): Command {
       return complain("--dedupe-for needs --dedupe KEY", options);
     if (options.dedupeMode !== undefined && !dedupe)
       return complain("--dedupe-mode needs --dedupe KEY, with a key that is not empty", options);
+    if (options.maxDelay !== undefined && options.dedupeMode !== "latest")
+      return complain("--max-delay needs --dedupe-mode latest", options);
+    if (dedupeFor && options.dedupeMode === "latest")
+      return complain("--dedupe-for does not apply to the mode latest; use --delay", options);
     let value: string | Uint8Array;
     let split: Lines | null;
     try {

@@ -139,7 +139,9 @@ const queue = {
     ),
   ),
   blockedGroups: Type.Optional(count("The number of groups that a dead item blocks, if any.", 1)),
-  dedupeKeys: Type.Optional(count("The number of reserved dedupe keys, if any.", 1)),
+  dedupeKeys: Type.Optional(
+    count("The number of reserved dedupe keys, if any, except those with the mode `latest`.", 1),
+  ),
   pause: Type.Optional(
     record(
       {
@@ -277,7 +279,8 @@ export const ListedItem = record({
   ),
   priority: Type.Optional(
     Type.Union([Type.Literal("high"), Type.Literal("normal"), Type.Literal("low")], {
-      description: "The level that the item got at its push. Present in queues with priorities.",
+      description:
+        "The level that the item got from its pushes. Present in queues with priorities.",
     }),
   ),
   attempt: count("The number of times that the item has been claimed."),

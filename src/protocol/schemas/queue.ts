@@ -58,10 +58,17 @@ const pushed = {
     ),
   ),
   dedupeMode: Type.Optional(
-    Type.Union([Type.Literal("untilFinished"), Type.Literal("replace")], {
+    Type.Union([Type.Literal("untilFinished"), Type.Literal("replace"), Type.Literal("latest")], {
       description:
-        "With either mode, the item keeps its dedupe key until it has finished. With `replace`, the push is never a duplicate, and deletes the key's item if that item is waiting.",
+        "With any mode, the item keeps its dedupe key until it has finished. With `latest`, the push gives the key's waiting item its value, or else adds an item that waits for the key's running item. With `replace`, the push deletes the key's waiting item, and adds a new item.",
     }),
+  ),
+  maxDelayMs: Type.Optional(
+    count(
+      "With the mode `latest`, how long after its first push further pushes can postpone an item; default ten times `delayMs`.",
+      0,
+      LIMITS.queueDelayMaxMs,
+    ),
   ),
 };
 export const QueuePushParams = Type.Union([
@@ -162,7 +169,7 @@ export const ItemState = Type.Union(
   ],
   {
     description:
-      "A `blocked` item is waiting for an earlier item of its group. A `delayed` item is waiting for its delay, its time or its next retry. A `dead` item is no longer retried.",
+      "A `blocked` item is waiting for an earlier item of its group, or for the running item of its dedupe key. A `delayed` item is waiting for its delay, its time or its next retry. A `dead` item is no longer retried.",
   },
 );
 export const QueueNackResult = record({

@@ -30,7 +30,9 @@ export const pushPermission = (
   permissions: Permissions,
 ): Refusal | null =>
   permissions.name(
-    items.some(item => item.dedupeMode === "replace") ? NEED.write : NEED.append,
+    items.some(({ dedupeMode }) => dedupeMode === "replace" || dedupeMode === "latest")
+      ? NEED.write
+      : NEED.append,
     name,
   );
 

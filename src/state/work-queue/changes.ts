@@ -10,6 +10,7 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
 import { isInGroup, type QueueItem, withDelay } from "./item.js";
+import { canBeRetriedIn, handOver, isSuccessor, isSuperseded, successorOf } from "./latest.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -38,7 +39,7 @@ export function enqueue(
   prev: QueueItem | null,
   item: QueueItem,
 ): void {
-  const isNext = item.group === "" || enterGroup(queue, item);
+  const isNext = item.group === "" ? !isSuccessor(state, queue, item) : enterGroup(queue, item);
   const rank = isNext ? state.workQueues.next() : item.rank;
   transition(state, queue, prev, { ...item, rank });
 }
@@ -71,16 +72,61 @@ function leaveGroup(state: ReplicatedState, queue: WorkQueue, item: QueueItem): 
   queue.groups.delete(item.group);
 }
 
-/** Ends the claim on an item that was not completed. */
+/** Returns the delay of a claimed item's next attempt, or null if this failure is its last. */
+function retryDelayMs(
+  { settings }: WorkQueue,
+  { attempt }: QueueItem,
+  { outcome, delayMs }: Failed,
+): number | null {
+  if (outcome === "return") return delayMs ?? 0;
+  if (outcome === "dead" || attempt >= settings.maxAttempts) return null;
+  return delayMs ?? backoffMs(settings, attempt);
+}
+
+/**
+ * Ends the claim on an item that was not completed. Returns the item that continues the work, or a
+ * dead item. That item is not stored if it was superseded.
+ */
 export function fail(
   state: ReplicatedState,
   queue: WorkQueue,
   item: QueueItem,
-  { outcome, delayMs, error: given, isCrash = false, lost }: Failed,
+  failed: Failed,
 ): QueueItem {
-  const { workQueues, clusterTimeMs: nowMs } = state;
-  const { settings } = queue;
+  const { workQueues } = state;
   workQueues.observer.attemptEnded(queue);
+  const waitMs = retryDelayMs(queue, item, failed);
+  if (!isSuperseded(state, queue, item)) return retryOrDie(state, queue, item, failed, waitMs);
+
+  const successor = successorOf(state, queue, item);
+  if (successor !== undefined && waitMs !== null && canBeRetriedIn(state, successor, waitMs))
+    return retryOrDie(state, queue, handOver(state, queue, item, successor), failed, waitMs);
+
+  // The successor starts afresh, as it would after the item's death. With the item's place, a key
+  // that always fails would hold up its group for as long as the pushes continue.
+  const { outcome, error = item.error, lost = "failed" } = failed;
+  const isReturned = outcome === "return";
+  const ended = { ...item, error, attempt: item.attempt - Number(isReturned) };
+  if (successor !== undefined) workQueues.observer.itemReplaced(queue, ended, successor);
+  if (!isReturned) {
+    reportBacklog(state, queue, 0, "failed");
+    reportAttempt(state, queue, item, "failed", failed.error);
+  }
+  remove(state, queue, item, "deleted");
+  reportTenantClaim(state, item, isReturned ? "returned" : lost, failed.error);
+  return (successor && workQueues.item(queue, successor.id)) ?? { ...item, dead: true, dueMs: 0 };
+}
+
+/** `waitMs` is the result of `retryDelayMs`. */
+function retryOrDie(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  item: QueueItem,
+  { outcome, error: given, isCrash = false, lost }: Failed,
+  waitMs: number | null,
+): QueueItem {
+  const { clusterTimeMs: nowMs } = state;
+  const { settings } = queue;
 
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
@@ -90,7 +136,7 @@ export function fail(
   const free = { ...item, ...fresh, attempt, crashes, sinceMs: nowMs, error };
   if (item.nextIsolated !== "") releaseNextIsolated(state, item);
 
-  if (outcome === "dead" || (!isReturned && attempt >= settings.maxAttempts)) {
+  if (waitMs === null) {
     const blocks = settings.blockOnDead && item.group !== "";
     const dead = { ...free, dead: true, blocks };
     transition(state, queue, item, dead);
@@ -101,7 +147,6 @@ export function fail(
     return dead;
   }
 
-  const waitMs = delayMs ?? (isReturned ? 0 : backoffMs(settings, attempt));
   const delaysTenant = isReturned && queue.tenantConfig?.returnDelaysTenant === true;
   const waiting =
     waitMs === 0

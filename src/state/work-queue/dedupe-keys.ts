@@ -1,12 +1,14 @@
 /**
  * The lifetime of dedupe keys, and their effect on a push. A key names one item. It lasts for its
  * minimum time, and also until that item is claimed or, with a `dedupeMode`, until it is removed.
+ * `latest.ts` has the further rules of the mode `latest`.
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { QueueItem } from "./item.js";
+import { leaveKey } from "./latest.js";
 import type { PushedItem } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
-import type { TakenKey } from "./work-queues.js";
+import { isLatest, type TakenKey } from "./work-queues.js";
 
 // These values affect the results of commands, so they are part of the log entry format.
 export const MAX_DEDUPE_MS = 604_800_000;
@@ -30,18 +32,46 @@ export function holderOf(
 
 /** A dead item keeps its key so that it can be found, but does not make a later push redundant. */
 export function isDuplicate({ dedupeMode }: PushedItem, { key, item }: KeyHolder): boolean {
-  if (dedupeMode === "replace") return false;
+  if (dedupeMode === "replace" || dedupeMode === "latest") return false;
   return !(key.untilFinished && key.untilMs === 0 && item?.dead);
 }
 
-/** Returns the item that a push deletes when it takes the key over. */
-export const replacedItem = ({ item }: KeyHolder): QueueItem | undefined =>
-  item?.token === 0 && !item.dead ? item : undefined;
+/** A key keeps the mode `latest` through a replacement, so that producers can switch one by one. */
+export const isLatestPush = ({ dedupeMode }: PushedItem, holder: KeyHolder | undefined): boolean =>
+  dedupeMode === "latest" || isLatest(holder?.key);
 
+/** Returns what a push that is not a duplicate does to the item that holds its key. */
+export function effectOn(
+  { wallTimeMs }: ReadonlyState,
+  pushed: PushedItem,
+  holder: KeyHolder | undefined,
+): "changed" | "deleted" | "kept" {
+  const item = holder?.item;
+  if (item === undefined || item.token > 0) return "kept";
+  if (item.dead) return isLatestPush(pushed, holder) ? "deleted" : "kept";
+  const { dedupeMode, atMs = 0 } = pushed;
+  return dedupeMode === "latest" && atMs <= wallTimeMs ? "changed" : "deleted";
+}
+
+/** The items of a key with the mode `latest` share one group. See `push-conflicts.ts`. */
+export function inKeysGroup(pushed: PushedItem, holder: KeyHolder | undefined): PushedItem {
+  const item = holder?.item;
+  const isKept = item !== undefined && !item.dead && isLatestPush(pushed, holder);
+  return isKept && item.group !== (pushed.group ?? "") ? { ...pushed, group: item.group } : pushed;
+}
+
+/** `holder` has had the key so far. */
 export function newKey(
   { queue, id, dedupeKey: key, pushedMs }: QueueItem,
-  { dedupeMode, dedupeMs = dedupeMode === undefined ? DEFAULT_DEDUPE_MS : 0 }: PushedItem,
+  pushed: PushedItem,
+  holder: KeyHolder | undefined,
 ): TakenKey {
+  if (isLatestPush(pushed, holder)) {
+    const supersededId = holder?.item?.token ? holder.item.id : (holder?.key.supersededId ?? 0);
+    return { queue, key, id, untilMs: 0, untilFinished: true, supersededId };
+  }
+
+  const { dedupeMode, dedupeMs = dedupeMode === undefined ? DEFAULT_DEDUPE_MS : 0 } = pushed;
   const untilMs = dedupeMs === 0 ? 0 : pushedMs + dedupeMs;
   return dedupeMode === undefined
     ? { queue, key, id, untilMs }
@@ -53,17 +83,19 @@ export function newKey(
  * minimum time, because the work was never done and the next push must not be ignored.
  */
 export function freeDedupeKey(
-  { workQueues }: ReplicatedState,
+  state: ReplicatedState,
   queue: WorkQueue,
   { id, dedupeKey }: QueueItem,
   event: "claimed" | "done" | "deleted" | "expired",
 ): void {
   if (dedupeKey === "") return;
+  const { workQueues } = state;
   const taken = workQueues.takenKey(queue, dedupeKey);
-  if (taken?.id !== id) return;
+  if (taken === undefined || (event === "claimed" && taken.untilFinished)) return;
 
-  if (event === "claimed" && taken.untilFinished) return;
-  if (event === "deleted" || taken.untilMs === 0) workQueues.freeKey(taken);
+  if (isLatest(taken)) leaveKey(state, queue, taken, id);
+  else if (taken.id === id && (event === "deleted" || taken.untilMs === 0))
+    workQueues.freeKey(taken);
 }
 
 /** Handles the end of a key's minimum time. `name` is the key's storage key. */

@@ -14,7 +14,8 @@ export function dropKeysWork({ name }: { readonly name: string }, state: Readonl
 
 /**
  * An item keeps the text of its dedupe key. That is harmless, because an item frees a key only if
- * the key still refers to that item.
+ * the key still refers to that item. Keys with the mode `latest` stay, because they keep older values
+ * from running.
  */
 export function applyQueueDropKeys(
   state: ReplicatedState,
@@ -27,7 +28,7 @@ export function applyQueueDropKeys(
   if (refused !== null) return refused;
   // The map must not change during a scan.
   const batch: TakenKey[] = [];
-  const [from, to] = [itemKey(queue.number, 0), itemKey(queue.number + 1, 0)];
+  const [from, to] = [itemKey(queue.number, 0), itemKey(queue.number, 1)];
   workQueues.takenKeys.scan(from, to, (_name, taken) => batch.push(taken) < MAX_CHANGES);
   for (const taken of batch) workQueues.freeKey(taken);
   workQueues.closeIfUnused(queue);

@@ -6,10 +6,12 @@
 import { assert } from "../../base/assert.js";
 import type { ReadonlyState } from "../replicated-state.js";
 import { type ItemState, isInGroup, itemKey, type QueueItem, stateOf } from "./item.js";
+import { isSuccessor } from "./latest.js";
 import { PRIORITIES, priorityOf } from "./priorities.js";
 import type { QueueTenants } from "./tenants/queue-tenants.js";
 import type { Tenant } from "./tenants/tenant.js";
 import type { WorkQueue } from "./work-queue.js";
+import { isLatest } from "./work-queues.js";
 
 type Items = readonly QueueItem[];
 
@@ -33,6 +35,8 @@ export function checkQueueInvariants(state: ReadonlyState): void {
   for (const item of all) {
     checkFields(item);
     checkItemIndexes(state, item);
+    const mayBeBlocked = item.group !== "" || isSuccessor(state, workQueues.ofItem(item), item);
+    assert(mayBeBlocked || stateOf(item) !== "blocked", "a blocked item has a predecessor");
   }
 
   // Every item is in its indexes, so equal sizes show that the indexes contain nothing else.
@@ -67,7 +71,6 @@ function checkFields(item: QueueItem): void {
   assert(item.atMs === 0 || !hasJoined, "only a delayed push waits for a time");
   assert(item.dueMs === 0 || !item.dead, "a dead item has no deadline");
   assert((item.lease !== "") === is("claimed"), "exactly the claimed items have a lease");
-  assert(item.group !== "" || !is("blocked"), "a blocked item has a group");
   assert(!item.blocks || item.dead, "only a dead item blocks its group");
   assert(!item.delaysTenant || is("delayed"), "only a delayed item delays its tenant");
 }
@@ -122,9 +125,20 @@ function checkOrder({ order, record }: WorkQueue | Tenant, items: Items): void {
 
 function checkKeys({ workQueues }: ReadonlyState, queue: WorkQueue): void {
   const keys = workQueues.takenKeys.values(itemKey(queue.number, 0), itemKey(queue.number + 1, 0));
-  assert(queue.dedupeKeys === keys.length, "a queue counts its dedupe keys");
+  const latest = keys.filter(isLatest);
+  assert(queue.latestKeys === latest.length, "a queue counts its keys with the mode latest");
+  assert(queue.dedupeKeys === keys.length - latest.length, "a queue counts its dedupe keys");
+  assert(new Set(keys.map(({ key }) => key)).size === keys.length, "a key has one mode");
   for (const { key, id, untilMs } of keys)
     assert(untilMs > 0 || workQueues.item(queue, id)?.dedupeKey === key, "a key is freed in time");
+
+  for (const { id, supersededId = 0 } of latest) {
+    if (supersededId === 0) continue;
+    const [item, claimed] = [workQueues.item(queue, id), workQueues.item(queue, supersededId)];
+    assert(claimed !== undefined && claimed.token > 0, "a superseded item is claimed");
+    assert(item?.group === claimed.group, "a successor has its predecessor's group");
+    assert(item === claimed || item.rank === 0, "a successor has not been claimable");
+  }
 }
 
 function checkExpiry({ workQueues }: ReadonlyState, queue: WorkQueue, items: Items): void {

@@ -64,8 +64,8 @@ export interface QueueItem {
   readonly tenant?: number;
   /** Whether the item was returned with a delay that its whole tenant must wait for. */
   readonly delaysTenant?: boolean;
-  /** The level that the item got at its push. A normal item does not have the field. */
-  readonly priority?: "high" | "low";
+  /** The level that the item got from its pushes. A normal item does not need the field. */
+  readonly priority?: "high" | "low" | undefined;
 }
 
 /** Returns a new item as a member of a tenant. The number 0 stands for no tenant. */
@@ -104,6 +104,12 @@ export function inTenant(item: QueueItem, tenant: number, delaysTenant = false):
 /** Completes an item that is not stored yet. Like `inTenant`, it avoids a spread. */
 export const atPriority = (item: QueueItem, priority: Priority): QueueItem =>
   priority === "normal" ? item : Object.assign(item, { priority });
+
+/** Returns the item at another level. Like `inTenant`, it avoids a spread. */
+export function withPriority(item: QueueItem, level: Priority): QueueItem {
+  const priority = level === "normal" ? undefined : level;
+  return priority === item.priority ? item : Object.assign({}, item, { priority });
+}
 
 /** Starts the delay of a retry at `sinceMs`, or ends the delay if `delayMs` is 0. */
 export function withDelay(

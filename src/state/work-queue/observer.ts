@@ -9,7 +9,7 @@ import type { WorkQueue } from "./work-queue.js";
 export interface QueueObserver {
   /** `prev` is null for a new item, and `item` is null for a removed item. */
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void;
-  /** Called before `next` is stored and `prev` is removed in its favour. */
+  /** Called before `prev` is removed in favour of `next`, and before `next` is stored. */
   itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem): void;
   /** Called when an item loses its dedupe key to a push, but stays in the queue. */
   itemSuperseded(item: QueueItem): void;

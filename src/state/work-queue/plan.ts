@@ -16,7 +16,6 @@ import type { IssuedNumbers } from "../sequence/sequences.js";
 import { remove } from "./changes.js";
 import type { ItemAckedResult, PushedResult } from "./declarations.js";
 import { holderOf, isDuplicate } from "./dedupe-keys.js";
-import { withDoubtedTime } from "./doubted-time.js";
 import { endClaimLease } from "./due.js";
 import { NO_NUMBERS, numbersBytes, type QueueItem } from "./item.js";
 import { checkPushed, push } from "./push.js";
@@ -103,7 +102,7 @@ export class QueuePlan implements ClaimedItems {
           duplicates.push(ids.length);
           ids.push(holder.key.id);
         } else {
-          ids.push(push(state, queue, withDoubtedTime(state, item, this.#doubtedMs), holder));
+          ids.push(push(state, queue, item, holder, this.#doubtedMs));
         }
       }
     });

@@ -17,6 +17,9 @@ const MAX_PASSED_OVER = 9;
 
 export const priorityOf = ({ priority }: QueueItem): Priority => priority ?? "normal";
 
+export const higher = (a: Priority, b: Priority): Priority =>
+  PRIORITIES.indexOf(a) < PRIORITIES.indexOf(b) ? a : b;
+
 const levelRecord = struct({
   /** The claims that went to other levels while this level waited, since it was last served. */
   passedOver: count,

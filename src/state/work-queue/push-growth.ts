@@ -8,11 +8,19 @@ import { charged } from "../budget/size.js";
 import { dedupeKeySurcharge, itemSurcharge, SURCHARGE } from "../budget/surcharges.js";
 import { type Refusal, refuse } from "../command/result.js";
 import { SINCE } from "../formats.js";
-import { invalidBecause } from "../kv/check.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { holderOf, isDuplicate, type KeyHolder, newKey, replacedItem } from "./dedupe-keys.js";
-import { itemBytes, labelOf, type QueueItem } from "./item.js";
+import {
+  effectOn,
+  holderOf,
+  inKeysGroup,
+  isDuplicate,
+  type KeyHolder,
+  newKey,
+} from "./dedupe-keys.js";
+import { atPriority, itemBytes, type QueueItem } from "./item.js";
+import { withNewValue } from "./latest.js";
 import { newItem, pushedPriority } from "./push.js";
+import { checkConflicts } from "./push-conflicts.js";
 import { DEFAULT_SETTINGS } from "./settings.js";
 import { queuesShare } from "./share.js";
 import type { PushedItem } from "./step-codec.js";
@@ -29,7 +37,7 @@ interface QueueChange {
   added: number;
   /** A replacement can make a queue larger without adding an item. */
   hasReplaced: boolean;
-  /** The keys of the planned items, whose id is still 0. */
+  /** The keys of the planned items. The id of a new item is still 0. */
   keys: Map<string, KeyHolder> | null;
   /** The tenants that get an item whose priority is not normal. */
   prioritized: Set<string> | null;
@@ -68,14 +76,23 @@ export class PushGrowth {
     const change = this.#changeOf(name);
     for (const pushed of items) {
       const holder = this.#holderOf(change, pushed);
-      if (holder !== undefined && isDuplicate(pushed, holder)) continue;
-      const refused = checkSameTenant(change.queue, pushed, holder?.item);
+      const refused = checkConflicts(change.queue, pushed, holder);
       if (refused !== null) return refused;
+      if (holder !== undefined && isDuplicate(pushed, holder)) continue;
 
-      this.#countAdded(change, pushed);
-      const replaced = holder && replacedItem(holder);
-      if (replaced === undefined) continue;
-      this.#countRemoved(change, replaced);
+      // A change counts as the addition of the new version and the removal of the old version.
+      const effect = effectOn(this.#state, pushed, holder);
+      const earlier = effect === "kept" ? undefined : holder?.item;
+      const priority = pushedPriority(change.queue, pushed) ?? "normal";
+      const item =
+        earlier !== undefined && effect === "changed"
+          ? withNewValue(earlier, pushed, priority)
+          : atPriority(newItem(this.#state, inKeysGroup(pushed, holder)), priority);
+      this.#countAdded(change, item);
+      if (item.dedupeKey !== "")
+        this.#countKey(change, { key: newKey(item, pushed, holder), item });
+      if (earlier === undefined) continue;
+      this.#countRemoved(change, earlier);
       change.hasReplaced = true;
       this.replaced++;
     }
@@ -101,24 +118,23 @@ export class PushGrowth {
     return holder.key.untilMs === 0 ? undefined : { key: holder.key, item: undefined };
   }
 
-  #countAdded(change: QueueChange, pushed: PushedItem): void {
-    const { entryFormat, workQueues } = this.#state;
-    const item = newItem(this.#state, pushed);
+  #countAdded(change: QueueChange, item: QueueItem): void {
     this.add("data", itemBytes(item), itemSurcharge(item));
 
-    const { queue } = change;
-    const tenant = this.#tenantOf(queue, item);
+    const tenant = this.#tenantOf(change.queue, item);
     this.#countItem(change, tenant, 1);
-    if (pushedPriority(queue, pushed) !== "normal") this.#countLevels(change, tenant);
+    if (item.priority !== undefined) this.#countLevels(change, tenant);
+  }
 
-    const key = item.dedupeKey;
-    if (key === "") return;
-    if (!change.keys?.has(key) && workQueues.takenKey(queue, key) === undefined)
+  #countKey(change: QueueChange, holder: KeyHolder): void {
+    const { entryFormat, workQueues } = this.#state;
+    const { key } = holder.key;
+    if (!change.keys?.has(key) && workQueues.takenKey(change.queue, key) === undefined)
       this.add("data", workQueues.keyGrowth(key), dedupeKeySurcharge(key));
     // Older formats count an item even if it repeats a key of its own command.
     if (entryFormat < SINCE.itemKeys) return;
     change.keys ??= new Map();
-    change.keys.set(key, { key: newKey(item, pushed), item });
+    change.keys.set(key, holder);
   }
 
   #countRemoved(change: QueueChange, item: QueueItem): void {
@@ -185,23 +201,4 @@ export class PushGrowth {
       ? budgetFull(state, "queues", { name, limitBytes }, "QUEUE_FULL")
       : null;
   }
-}
-
-/** Compares labels, because items from before tenants were turned on are in the shared tenant. */
-function checkSameTenant(
-  queue: WorkQueue | undefined,
-  { dedupeMode, labels }: PushedItem,
-  holder: QueueItem | undefined,
-): Refusal | null {
-  const label = queue?.tenantConfig?.label;
-  if (dedupeMode !== "replace" || holder === undefined || label === undefined) return null;
-  if (labelOf(holder.labels, label) === labelOf(labels, label)) return null;
-
-  // If a label is merely missing, a new key would make both items run.
-  let problem = "an item of another tenant holds this key; include the tenant in the key";
-  if (labelOf(labels, label) === "")
-    problem = `an item of a tenant holds this key; set the label ${label} in the push`;
-  else if (labelOf(holder.labels, label) === "")
-    problem = `an item without the label ${label} holds this key; if it is this tenant's item, cancel it and push again`;
-  return invalidBecause("dedupeKey", problem);
 }

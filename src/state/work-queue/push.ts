@@ -3,9 +3,11 @@ import type { Refusal } from "../command/result.js";
 import { checkValue, invalid, invalidBecause } from "../kv/check.js";
 import { checkShown } from "../lease/lease-commands.js";
 import type { ReplicatedState } from "../replicated-state.js";
-import { enqueue, remove } from "./changes.js";
-import { type KeyHolder, MAX_DEDUPE_MS, newKey, replacedItem } from "./dedupe-keys.js";
-import { atPriority, inTenant, labelOf, NO_NUMBERS, type QueueItem } from "./item.js";
+import { endDelay, enqueue, remove } from "./changes.js";
+import { effectOn, inKeysGroup, type KeyHolder, MAX_DEDUPE_MS, newKey } from "./dedupe-keys.js";
+import { withDoubtedTime } from "./doubted-time.js";
+import { atPriority, inTenant, labelOf, NO_NUMBERS, type QueueItem, stateOf } from "./item.js";
+import { restartedDelayMs, withNewValue } from "./latest.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -44,7 +46,25 @@ function checkItem(state: ReplicatedState, item: PushedItem): Refusal | null {
   if (dedupeMs > MAX_DEDUPE_MS) return invalid("dedupeMs");
   if (item.dedupeMode !== undefined && dedupeKey === "")
     return invalidBecause("dedupeMode", "it applies only to a key; also give dedupeKey");
-  return null;
+  return checkLatest(item);
+}
+
+function checkLatest({
+  dedupeMode,
+  dedupeMs,
+  delayMs = 0,
+  maxDelayMs,
+}: PushedItem): Refusal | null {
+  if (dedupeMode === "latest" && dedupeMs)
+    return invalidBecause(
+      "dedupeMs",
+      "it does not apply to the mode latest; debounce with a delay",
+    );
+  if (maxDelayMs === undefined) return null;
+  if (dedupeMode !== "latest")
+    return invalidBecause("maxDelayMs", "it applies only to the dedupe mode latest");
+  if (maxDelayMs > MAX_DELAY_MS) return invalid("maxDelayMs");
+  return maxDelayMs < delayMs ? invalidBecause("maxDelayMs", "it is less than the delay") : null;
 }
 
 /** Returns undefined if the item's label names no level. */
@@ -111,49 +131,79 @@ export function newItem(
   };
 }
 
-/** Adds an item that is not a duplicate, and returns its id. `holder` has its key so far. */
+/** Applies a push that is not a duplicate, and returns its item's id. `holder` has its key so far. */
 export function push(
   state: ReplicatedState,
   queue: WorkQueue,
-  pushed: PushedItem,
+  given: PushedItem,
   holder: KeyHolder | undefined,
+  doubtedMs: number,
 ): number {
-  const replaced = holder && replacedItem(holder);
-  const item = addItem(state, queue, pushed, replaced);
+  const { workQueues } = state;
+  const effect = effectOn(state, given, holder);
+  const pushed = inKeysGroup(withDoubtedTime(state, given, doubtedMs), holder);
+  const earlier = holder?.item;
+  const isChanged = earlier !== undefined && effect === "changed";
+  const item = isChanged ? earlier : createItem(state, queue, pushed);
 
-  // The replaced item goes second, so that its tenant is not deleted and keeps its turn.
-  if (holder !== undefined) {
-    state.workQueues.freeKey(holder.key);
-    if (replaced !== undefined) remove(state, queue, replaced, "deleted");
-    else if (holder.item !== undefined) state.workQueues.observer.itemSuperseded(holder.item);
+  // The key comes first, because it decides whether a new item is a successor.
+  if (holder !== undefined) workQueues.freeKey(holder.key);
+  if (item.dedupeKey !== "") workQueues.takeKey(newKey(item, pushed, holder));
+
+  if (isChanged) {
+    changeItem(state, queue, item, pushed);
+  } else if (earlier !== undefined && effect === "deleted") {
+    workQueues.observer.itemReplaced(queue, earlier, item);
+    // The replaced item goes second, so that its tenant is not deleted and keeps its turn.
+    addItem(state, queue, item);
+    remove(state, queue, earlier, "deleted");
+  } else {
+    if (earlier !== undefined) workQueues.observer.itemSuperseded(earlier);
+    addItem(state, queue, item);
   }
-
-  if (item.dedupeKey !== "") state.workQueues.takeKey(newKey(item, pushed));
   return item.id;
 }
 
-function addItem(
-  state: ReplicatedState,
-  queue: WorkQueue,
-  pushed: PushedItem,
-  replaced: QueueItem | undefined,
-): QueueItem {
+function createItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): QueueItem {
   const { workQueues } = state;
   const name = tenantToJoin(queue.tenantConfig, pushed.labels);
   const tenant = name === SHARED ? 0 : workQueues.tenants.open(queue, name).record.number;
   const id = workQueues.next();
   const priority = pushedPriority(queue, pushed) ?? "normal";
-  const item = atPriority(inTenant(newItem(state, pushed, queue.number, id), tenant), priority);
-  if (priority !== "normal") workQueues.addLevels(queue, item);
-  if (replaced !== undefined) workQueues.observer.itemReplaced(queue, replaced, item);
+  return atPriority(inTenant(newItem(state, pushed, queue.number, id), tenant), priority);
+}
 
+function addItem(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
+  if (item.priority !== undefined) state.workQueues.addLevels(queue, item);
   if (item.dueMs > 0 || item.atMs > 0) transition(state, queue, null, item);
-  else enqueue(state, queue, null, { ...item, groupPosition: id });
+  else enqueue(state, queue, null, { ...item, groupPosition: item.id });
 
   reportBacklog(state, queue, 1);
-  if (name === SHARED && queue.tenantConfig?.isOn === true) {
+  if (item.tenant === undefined && queue.tenantConfig?.isOn === true) {
     const { label } = queue.tenantConfig;
     state.applying.out.pushedUnlabelled?.({ queue: queue.number, label, labels: item.labels });
   }
-  return item;
+}
+
+/** Gives a waiting item the value of a push with the mode `latest`. */
+function changeItem(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  prev: QueueItem,
+  pushed: PushedItem,
+): void {
+  const item = withNewValue(prev, pushed, pushedPriority(queue, pushed) ?? "normal");
+  if (item.priority !== undefined) state.workQueues.addLevels(queue, item);
+
+  const isFirstDelay = prev.groupPosition === 0;
+  const delayMs = isFirstDelay ? restartedDelayMs(state, prev, pushed) : 0;
+  if (delayMs > 0) {
+    transition(state, queue, prev, { ...item, dueMs: state.clusterTimeMs + delayMs, atMs: 0 });
+    return;
+  }
+
+  transition(state, queue, prev, item);
+  // A time that has passed also ends the delay of a retry.
+  if (isFirstDelay || (pushed.atMs !== undefined && stateOf(item) === "delayed"))
+    endDelay(state, queue, item, "due");
 }

@@ -18,6 +18,7 @@ import { MAX_DELAY_MS } from "./settings.js";
 import type { QueueStep } from "./step-codec.js";
 import { transition } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
+import { isLatest } from "./work-queues.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 /** A command with at most this many items costs no more than a put, so its work is not counted. */
@@ -214,16 +215,23 @@ export function applyQueueCancel(
   state: ReplicatedState,
   { name, dedupeKey, includeRunning = false }: CommandOf<"queue.cancel">,
 ): CommandResult {
-  const queue = state.workQueues.get(name);
-  const item = holderOf(state, queue, dedupeKey)?.item;
-  if (queue === undefined || item === undefined)
+  const { workQueues } = state;
+  const queue = workQueues.get(name);
+  const holder = holderOf(state, queue, dedupeKey);
+  if (queue === undefined || holder?.item === undefined)
     return { kind: "itemCancelled", outcome: "notFound", id: 0 };
 
+  const { key } = holder;
+  const item = workQueues.item(queue, key.supersededId || key.id) as QueueItem;
+  if (item !== holder.item) deleteItem(state, queue, holder.item);
+
   const isRunning = item.token > 0;
-  if (isRunning && !includeRunning)
+  if (isRunning && !includeRunning) {
+    if (isLatest(key)) workQueues.takeKey({ ...key, id: item.id, supersededId: item.id });
     return { kind: "itemCancelled", outcome: "running", id: item.id };
+  }
 
   deleteItem(state, queue, item);
-  state.workQueues.closeIfUnused(queue);
+  workQueues.closeIfUnused(queue);
   return { kind: "itemCancelled", outcome: isRunning ? "interrupted" : "cancelled", id: item.id };
 }

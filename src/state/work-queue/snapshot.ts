@@ -179,21 +179,31 @@ function readNumbers(from: Reader): readonly IssuedNumbers[] {
   return numbers;
 }
 
+/** Format 10 has a boolean instead, which has the same encoding. */
+const keyMode = oneOf(["plain", "untilFinished", "latest"], { latest: SINCE.latestValues });
+
 function writeTakenKey(into: Writer, taken: TakenKey, format: number): void {
   into.count(taken.queue);
   into.string(taken.key);
   into.count(taken.id);
   into.count(taken.untilMs);
-  if (format >= SINCE.itemKeys) into.boolean(taken.untilFinished === true);
+  if (taken.supersededId !== undefined) {
+    keyMode.write(into, "latest");
+    into.count(taken.supersededId);
+  } else if (format >= SINCE.itemKeys) {
+    keyMode.write(into, taken.untilFinished ? "untilFinished" : "plain");
+  }
 }
 
-function readTakenKey(from: Reader, format: number): TakenKey {
+function readTakenKey(from: Reader, format: number, read: ReadField): TakenKey {
   const queue = from.count("queue");
   const key = readText(from, "key");
   const id = from.count("id");
   const untilMs = from.count("untilMs");
-  const untilFinished = format >= SINCE.itemKeys && from.boolean("untilFinished");
-  return untilFinished ? { queue, key, id, untilMs, untilFinished } : { queue, key, id, untilMs };
+  const mode = format < SINCE.itemKeys ? "plain" : read(keyMode, from);
+  if (mode === "plain") return { queue, key, id, untilMs };
+  if (mode === "untilFinished") return { queue, key, id, untilMs, untilFinished: true };
+  return { queue, key, id, untilMs, untilFinished: true, supersededId: from.count("supersededId") };
 }
 
 export const WORK_QUEUES: Section = {
@@ -231,7 +241,7 @@ export const WORK_QUEUES: Section = {
         workQueues.store(queue, null, item);
       },
       [ITEM.takenKey]: from => {
-        const taken = readTakenKey(from, state.entryFormat);
+        const taken = readTakenKey(from, state.entryFormat, read);
         if (!workQueues.has(taken)) throw from.error("dedupe key", "belongs to no queue");
         workQueues.takeKey(taken);
       },

@@ -29,6 +29,15 @@ const someLabels: typeof labels = {
   },
 };
 
+const modes = oneOf(["untilFinished", "replace", "latest"], { latest: SINCE.latestValues });
+const dedupeMode: Field<Of<typeof modes> | undefined> = {
+  ...flaggedSince(SINCE.itemKeys, 64, modes),
+  newer: (mode, format, name) => {
+    if (mode === "latest") return format < SINCE.latestValues ? `${name} latest` : null;
+    return mode !== undefined && format < SINCE.itemKeys ? name : null;
+  },
+};
+
 const pushedItem = struct({
   flags,
   value: byteString,
@@ -43,7 +52,9 @@ const pushedItem = struct({
   atMs: flaggedSince(SINCE.timedItems, 16, count),
   labels: flaggedSince(SINCE.itemLabels, 32, someLabels),
   /** See `dedupe-keys.ts`. */
-  dedupeMode: flaggedSince(SINCE.itemKeys, 64, oneOf(["untilFinished", "replace"])),
+  dedupeMode,
+  /** How long after its first push further pushes can postpone an item. */
+  maxDelayMs: flaggedSince(SINCE.latestValues, 128, count),
 });
 export type PushedItem = Of<typeof pushedItem>;
 export const pushedItems = list(pushedItem, 2);

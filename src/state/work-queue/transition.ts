@@ -8,7 +8,8 @@
  *               for a time 0                0     0              *atMs is the wall-clock time
  *               retry      *end of backoff  kept  kept           delaysTenant, if it was returned
  *               isolated   *end of the wait kept  kept           isIsolated (`isolation.ts`)
- *     blocked              0                0     set            group has an earlier item
+ *     blocked              0                0     set            group has an earlier item, or
+ *                                                                key has a claim (`latest.ts`)
  *     ready     new        0                *new  set
  *               retry      0                *kept kept           retryRank, if it has a group
  *               requeued   0                *kept kept
@@ -26,6 +27,8 @@
  *     delayed -> blocked or ready              dead    -> blocked or ready (requeued),
  *     blocked -> ready                                    or removed (expired)
  *     ready   -> claimed or delayed (isolated) any     -> removed (deleted)
+ *
+ * A successor that inherits a claim passes from delayed or blocked through claimed.
  */
 import type { ReplicatedState } from "../replicated-state.js";
 import { type QueueItem, stateOf } from "./item.js";
@@ -47,12 +50,13 @@ export function transition(
   const isClaimed = item !== null && item.token > 0;
   if (!isClaimed || queue.tenants !== null) wakeWorkers(state, queue);
 
-  // An item that stays ready keeps its ranks.
+  // An item that stays ready keeps its ranks, even if it moves to another level.
   const hasNewRank = prev?.rank !== item?.rank;
   const wasReady = isReady(prev);
   const willBeReady = isReady(item);
-  if (prev !== null && wasReady && !willBeReady) queue.orderOf(prev).remove(prev);
-  if (item !== null && willBeReady && !wasReady) queue.orderOf(item).add(item, hasNewRank);
+  const stays = wasReady && willBeReady && prev?.priority === item?.priority;
+  if (prev !== null && wasReady && !stays) queue.orderOf(prev).remove(prev);
+  if (item !== null && willBeReady && !stays) queue.orderOf(item).add(item, hasNewRank);
 
   // This comes last, because it deletes a tenant together with the tenant's last item.
   state.workQueues.store(queue, prev, item);

@@ -63,6 +63,15 @@ export class IdQueue {
     this.#ids.push(id);
   }
 
+  /** Puts an item in the place of the first item. `isListed` means that it has a later place. */
+  replaceFirst(id: number, isListed: boolean): void {
+    if (isListed) {
+      this.#ids.splice(this.#ids.lastIndexOf(id), 1);
+      this.size--;
+    }
+    this.#ids[this.#gone] = id;
+  }
+
   /** Replaces the ids of a queue from which nothing has been removed yet. */
   reorder(ids: number[]): void {
     this.#ids = ids;
@@ -103,10 +112,13 @@ export class WorkQueue {
   readonly groups = new Map<string, IdQueue>();
   readonly counts = noItems();
   size = 0;
+  /** The number of dedupe keys that `queue.dropKeys` would delete. */
   dedupeKeys = 0;
+  /** The number of the other keys, which have the mode `latest`. */
+  latestKeys = 0;
   /** The size of the queue with its items and dedupe keys, including surcharges. */
   bytes = 0;
-  /** The part of `bytes` that the dedupe keys use. */
+  /** The part of `bytes` that the `dedupeKeys` use. */
   dedupeBytes = 0;
   /** Belongs to the `QueueObserver`. The type keeps commands from reading it. */
   observed: unknown = null;

@@ -29,7 +29,14 @@ export interface TakenKey {
   readonly untilMs: number;
   /** Present if a claim does not free the key, which then lasts at least as long as its item. */
   readonly untilFinished?: true;
+  /**
+   * Present exactly in the mode `latest`. The id of the claimed item that must not be retried, or
+   * 0. It equals `id` if that item has no successor.
+   */
+  readonly supersededId?: number;
 }
+
+export const isLatest = (key: TakenKey | undefined): boolean => key?.supersededId !== undefined;
 
 const QUEUE_BYTES = 400;
 const KEY_BYTES = 160;
@@ -314,11 +321,14 @@ export class WorkQueues {
   }
 
   takenKey(queue: WorkQueue | undefined, key: string): TakenKey | undefined {
-    return queue === undefined ? undefined : this.takenKeys.get(nameOfKey(queue.number, key));
+    if (queue === undefined) return undefined;
+    const { number, latestKeys } = queue;
+    const latest = latestKeys === 0 ? undefined : this.takenKeys.get(nameOfKey(number, key, true));
+    return latest ?? this.takenKeys.get(nameOfKey(number, key, false));
   }
 
   takeKey(taken: TakenKey): void {
-    const name = nameOfKey(taken.queue, taken.key);
+    const name = nameOfKey(taken.queue, taken.key, isLatest(taken));
     const before = this.takenKeys.get(name);
     this.takenKeys.set(name, taken);
     if (taken.untilMs > 0) this.due.set(`d${name}`, taken.untilMs);
@@ -326,7 +336,7 @@ export class WorkQueues {
   }
 
   freeKey(taken: TakenKey): void {
-    const name = nameOfKey(taken.queue, taken.key);
+    const name = nameOfKey(taken.queue, taken.key, isLatest(taken));
     this.takenKeys.delete(name);
     this.due.delete(`d${name}`);
     this.#countKey(taken, -1);
@@ -337,9 +347,13 @@ export class WorkQueues {
     const bytes = by * (KEY_BYTES + taken.key.length);
     const surcharge = by * dedupeKeySurcharge(taken.key);
     this.grow(queue, bytes, surcharge);
-    queue.dedupeKeys += by;
-    queue.dedupeBytes += bytes + surcharge;
     this.dedupeBytes += bytes + surcharge;
+    if (isLatest(taken)) {
+      queue.latestKeys += by;
+    } else {
+      queue.dedupeKeys += by;
+      queue.dedupeBytes += bytes + surcharge;
+    }
   }
 
   keyGrowth(key: string): number {
@@ -366,5 +380,9 @@ export function enterGroup(queue: WorkQueue, { group, id }: QueueItem): boolean 
   return false;
 }
 
-/** Unlike `+`, `join` returns a flat string. */
-const nameOfKey = (queue: number, key: string): string => [itemKey(queue, 0), key].join("");
+/**
+ * Keys with the mode `latest` follow the queue's other keys, so that `queue.dropKeys` need not pass
+ * over them. Unlike `+`, `join` returns a flat string.
+ */
+const nameOfKey = (queue: number, key: string, latest: boolean): string =>
+  [itemKey(queue, Number(latest)), key].join("");

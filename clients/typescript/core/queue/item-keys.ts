@@ -38,7 +38,7 @@ export async function findItem<T>(
 
 /**
  * Deletes the item that holds `dedupeKey`, and frees the key. By default, an item that a worker has
- * claimed is spared. The caller needs the permission `write`.
+ * claimed is spared, but with the mode `latest` it is not retried. The caller needs the permission `write`.
  */
 export async function cancelItem<T>(
   queue: Queue<T>,

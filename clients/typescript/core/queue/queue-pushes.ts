@@ -12,7 +12,7 @@ import type {
   QueueCodec,
 } from "./queue-types.js";
 
-const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "dedupeMode", "labels"];
+const SHARED_OPTIONS = ["group", "delayMs", "at", "dedupeMs", "dedupeMode", "maxDelayMs", "labels"];
 const PUSH_OPTIONS = callOptions(...SHARED_OPTIONS, "dedupeKey", "heldBy");
 const PUSH_ALL_OPTIONS = callOptions(...SHARED_OPTIONS, "heldBy");
 const PUSHED_ITEM = new Set([...SHARED_OPTIONS, "dedupeKey", "value"]);
@@ -60,14 +60,27 @@ export class QueuePushes<T> {
     const { dedupeMs = dedupeKey === undefined ? undefined : shared.dedupeMs } = own;
     // `delayMs` and `at` exclude each other, so an item that has either one overrides both.
     const { delayMs, at } = own.delayMs === undefined && own.at === undefined ? shared : own;
+    if (own.labels && shared.labels) this.#warnOfDroppedLabels(own.labels, shared.labels);
     if (group === "") this.#warnOfEmpty("group", "ordered");
     if (dedupeMode !== undefined && !dedupeKey)
       throw invalid("dedupeKey", "a non-empty string if dedupeMode is given");
     if (dedupeKey === "") this.#warnOfEmpty("dedupeKey", "deduplicated");
     const atMs = at === undefined ? undefined : msOfTime(at);
     const item = { value: this.#codec.encode(value), group, delayMs, atMs, dedupeKey, dedupeMs };
-    if (dedupeMode !== undefined) return { ...item, labels, dedupeMode };
+    const { maxDelayMs = dedupeMode === "latest" ? shared.maxDelayMs : undefined } = own;
+    if ((dedupeMode ?? maxDelayMs) !== undefined)
+      return { ...item, labels, dedupeMode, maxDelayMs };
     return labels === undefined ? item : { ...item, labels };
+  }
+
+  #warnOfDroppedLabels(own: object, shared: object): void {
+    const dropped = Object.keys(shared).find(label => !Object.hasOwn(own, label));
+    if (dropped === undefined) return;
+    this.#context.log.once(
+      "dropped labels",
+      `an item of queue ${this.#name} does not get the batch's label ${dropped}, ` +
+        "because its own labels replace those of the batch; repeat the label in the item",
+    );
   }
 
   #warnOfEmpty(option: string, effect: string): void {

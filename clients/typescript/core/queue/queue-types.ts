@@ -88,11 +88,17 @@ export interface PushOptions {
   readonly dedupeMs?: number;
   /**
    * Makes the item keep `dedupeKey` until the item is done or deleted. With `untilFinished`, the
-   * push is a duplicate while the key's item is waiting or running. With `replace`, the push always
-   * adds its item, and deletes the key's item if that item is waiting. Replacing needs the
-   * permission `write`. Use a `group` to keep the new item from running beside the earlier item.
+   * push is a duplicate while the key's item is waiting or running. With `latest`, the key runs with
+   * its newest value: a push changes the waiting item, or waits for the running item, and `delayMs`
+   * debounces. With `replace`, the push deletes the waiting item, and adds a new item at the end of
+   * the queue. `latest` and `replace` need the permission `write`.
    */
-  readonly dedupeMode?: "untilFinished" | "replace";
+  readonly dedupeMode?: "untilFinished" | "replace" | "latest";
+  /**
+   * With the mode `latest`, how long after its first push further pushes can postpone an item.
+   * Default: ten times `delayMs`.
+   */
+  readonly maxDelayMs?: number;
   /** Up to 16 labels that are stored with the item. Each value may have 256 bytes. */
   readonly labels?: Readonly<Record<string, string>>;
 }

@@ -87,11 +87,12 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
     const key = dedupeKey === "" ? undefined : state.workQueues.takenKey(queue, dedupeKey);
     // Released programs push a listed item's fields again, and a key would make that push a
     // duplicate. Those programs use no mode, so only keys with a mode are listed.
-    const isListed = key?.id === id && key.untilFinished === true;
+    const isListed = (key?.id === id || key?.supersededId === id) && key.untilFinished === true;
+    const isSuperseded = key?.supersededId === id || state.observed.superseded.has(item);
     return Object.assign(
       itemView(core, item),
       isListed ? { dedupeKey } : {},
-      state.observed.superseded.has(item) ? { superseded: true } : {},
+      isSuperseded ? { superseded: true } : {},
       hasPriorities ? { priority: priorityOf(item) } : {},
     );
   };

@@ -43,6 +43,8 @@ export class QueueObservations implements QueueObserver {
   readonly #nowMs: () => number;
   /** The start of the wait that the last changed item had before its change. */
   #waitedSinceMs: number | null = null;
+  /** The removal of this item is no completion. */
+  #replacedId = 0;
 
   /** `nowMs` returns the cluster time. */
   constructor(nowMs: () => number) {
@@ -90,24 +92,27 @@ export class QueueObservations implements QueueObserver {
   }
 
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
-    const { tenant: owner = queue.number, priority } = (item ?? prev) as QueueItem;
+    const either = (item ?? prev) as QueueItem;
+    const { tenant: owner = queue.number } = either;
+    const [from, to] = [priorityOf(prev ?? either), priorityOf(either)];
     const { replacements } = this;
     this.#waitedSinceMs = replacements.waitingSinceMs(prev);
     replacements.put(prev, item);
     const sinceMs = replacements.waitingSinceMs(item);
-    this.waits[priority ?? "normal"].move(owner, this.#waitedSinceMs, sinceMs);
+    if (from !== to) this.waits[from].move(owner, this.#waitedSinceMs, null);
+    this.waits[to].move(owner, from === to ? this.#waitedSinceMs : null, sinceMs);
     this.superseded.put(prev, item);
     this.retryWaits.put(owner, prev, item);
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
     if (item?.dead) this.deaths.add(item);
 
-    if (priority === undefined) return;
+    if (from === "normal" && to === "normal") return;
     const seen = this.ofQueue(queue);
     seen.levels ??= new QueueLevels();
-    if (prev !== null) seen.levels.counts[priority][stateOf(prev)]--;
-    if (item !== null) seen.levels.counts[priority][stateOf(item)]++;
-    if (priority === "low") this.#noteAdvance(seen.levels, prev, item);
+    if (prev?.priority) seen.levels.counts[prev.priority][stateOf(prev)]--;
+    if (item?.priority) seen.levels.counts[item.priority][stateOf(item)]++;
+    if (to === "low") this.#noteAdvance(seen.levels, prev, item);
   }
 
   #noteAdvance(
@@ -115,10 +120,12 @@ export class QueueObservations implements QueueObserver {
     prev: QueueItem | null,
     item: QueueItem | null,
   ): void {
+    if (prev?.id === this.#replacedId) return;
     levels.lowAdvancedMs = Math.max(levels.lowAdvancedMs, advancedMs(prev, item, this.#nowMs()));
   }
 
   itemReplaced({ settings }: WorkQueue, prev: QueueItem, next: QueueItem): void {
+    this.#replacedId = prev.id;
     this.replacements.carry(prev, next, settings.maxAttempts, this.#nowMs());
     this.retryWaits.carry(prev, next, this.#nowMs());
   }
@@ -148,6 +155,20 @@ export class QueueObservations implements QueueObserver {
     const seen = this.ofTenant(tenant);
     seen.itemChanged(tenant, prev, item);
 
+    if (prev !== null && item !== null && prev.priority !== item.priority) {
+      this.#levelChanged(tenant, prev, null);
+      this.#levelChanged(tenant, null, item);
+    } else {
+      this.#levelChanged(tenant, prev, item);
+    }
+
+    if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
+      seen.retryingSinceMs = this.retryWaits.earliestMs(tenant.record.number);
+  }
+
+  /** `prev` and `item` must be in the same level. */
+  #levelChanged(tenant: Tenant, prev: QueueItem | null, item: QueueItem | null): void {
+    const seen = this.ofTenant(tenant);
     const priority = priorityOf((item ?? prev) as QueueItem);
     if (priority !== "normal")
       seen.levels ??= { high: null, normal: seen.waitingSinceMs, low: null, lowAdvancedMs: 0 };
@@ -159,9 +180,6 @@ export class QueueObservations implements QueueObserver {
       seen.waitingSinceMs = longestSinceMs(levels);
       if (priority === "low") this.#noteAdvance(levels, prev, item);
     }
-
-    if ((prev !== null && awaitsRetry(prev)) || (item !== null && awaitsRetry(item)))
-      seen.retryingSinceMs = this.retryWaits.earliestMs(tenant.record.number);
   }
 
   /** Returns the start of the tenant's longest wait in the level of the changed item. */

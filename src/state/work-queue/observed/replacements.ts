@@ -35,10 +35,11 @@ export class Replacements {
   /** The histories of the failing keys whose items are not dead, by the time of the failure. */
   readonly #failing = new KeyMap<History>();
 
-  /** Call this while `prev` is still stored, and before its replacement is. */
+  /** `next` must not be stored yet, unless it is the successor of the claimed item `prev`. */
   carry(prev: QueueItem, next: QueueItem, maxAttempts: number, nowMs: number): void {
     const before = this.#histories.get(prev.id) ?? NO_HISTORY;
-    const waitedMs = nowMs - (this.waitingSinceMs(prev) ?? nowMs - before.waitedMs);
+    const sinceMs = this.waitingSinceMs(prev) ?? nowMs - before.waitedMs;
+    const waitedMs = prev.token > 0 ? this.waitedMs(next) : nowMs - sinceMs;
     const failures = before.failures + prev.attempt - next.attempt;
     if (waitedMs === 0 && failures === 0) return;
 

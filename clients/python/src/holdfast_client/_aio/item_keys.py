@@ -8,7 +8,7 @@ from typing import Literal
 from .._core.platform import Fields
 from ..errors import invalid
 
-DedupeMode = Literal["until_finished", "replace"]
+DedupeMode = Literal["until_finished", "latest", "replace"]
 
 
 @dataclass(frozen=True)
@@ -35,7 +35,7 @@ def checked_key(dedupe_key: object) -> str:
 
 
 def mode_field(mode: object, dedupe_key: object) -> str:
-    if mode not in ("until_finished", "replace"):
-        raise invalid("dedupe_mode", f'"until_finished" or "replace", not {mode!r:.60}')
+    if mode not in ("until_finished", "latest", "replace"):
+        raise invalid("dedupe_mode", f'"until_finished", "latest" or "replace", not {mode!r:.60}')
     checked_key(dedupe_key)
-    return "replace" if mode == "replace" else "untilFinished"
+    return "untilFinished" if mode == "until_finished" else str(mode)

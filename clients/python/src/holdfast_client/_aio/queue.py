@@ -78,6 +78,7 @@ class Queue(HidesInternals, Generic[V]):
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
         dedupe_mode: DedupeMode | None = None,
+        max_delay: Duration | None = None,
         labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -89,8 +90,11 @@ class Queue(HidesInternals, Generic[V]):
 
         With a `dedupe_mode`, the item keeps its key until it is done or deleted, and `dedupe`
         defaults to 0. With "until_finished", the push is a duplicate while the key's item is
-        waiting or running. With "replace", the push always adds its item, and deletes the key's
-        item if that item is waiting. Replacing needs the permission ``write``.
+        waiting or running. With "latest", the key runs with its newest value: a push changes the
+        waiting item, or waits for the running item. Each push then restarts `delay`, until
+        `max_delay` after the first push (ten times `delay` by default). With "replace", the push
+        deletes the waiting item, and adds a new item at the end of the queue. "latest" and
+        "replace" need the permission ``write``.
 
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
@@ -98,7 +102,7 @@ class Queue(HidesInternals, Generic[V]):
         With `held_by`, the push fails unless that lock or item is still held. Up to 16 `labels`
         are stored with the item.
         """
-        item = self._item(value, group, delay, at, dedupe_key, dedupe, dedupe_mode, labels)
+        item = self._item(value, group, delay, at, dedupe_key, dedupe, dedupe_mode, max_delay, labels)
         return _pushed(await self._push(item, held_by, timeout))
 
     async def push_all(
@@ -111,6 +115,7 @@ class Queue(HidesInternals, Generic[V]):
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
+        max_delay: Union[Duration, Callable[[V], Duration | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -118,7 +123,7 @@ class Queue(HidesInternals, Generic[V]):
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
         if dedupe_key is not None and not callable(dedupe_key):
             raise invalid("dedupe_key", "a function of the value, since each item has its own key")
-        options: list[Any] = [group, delay, at, dedupe_key, dedupe, dedupe_mode, labels]
+        options: list[Any] = [group, delay, at, dedupe_key, dedupe, dedupe_mode, max_delay, labels]
         items = [
             self._item(value, *(one(value) if callable(one) else one for one in options))
             for value in values
@@ -149,6 +154,7 @@ class Queue(HidesInternals, Generic[V]):
         dedupe_key: str | None,
         dedupe: Duration | None,
         dedupe_mode: DedupeMode | None,
+        max_delay: Duration | None,
         labels: Mapping[str, str] | None,
     ) -> dict[str, Any]:
         mode = None if dedupe_mode is None else mode_field(dedupe_mode, dedupe_key)
@@ -165,6 +171,7 @@ class Queue(HidesInternals, Generic[V]):
             "dedupeKey": dedupe_key,
             "dedupeMs": None if dedupe is None else int(ms_of("dedupe", dedupe)),
             "dedupeMode": mode,
+            "maxDelayMs": None if max_delay is None else int(ms_of("max_delay", max_delay)),
         }
 
     def _warn_of_empty(self, option: str, effect: str) -> None:

@@ -57,6 +57,7 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe_key: str | None = None,
         dedupe: Duration | None = None,
         dedupe_mode: DedupeMode | None = None,
+        max_delay: Duration | None = None,
         labels: Mapping[str, str] | None = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -68,8 +69,11 @@ class Queue(Bridge[AioQueue[V]]):
 
         With a `dedupe_mode`, the item keeps its key until it is done or deleted, and `dedupe`
         defaults to 0. With "until_finished", the push is a duplicate while the key's item is
-        waiting or running. With "replace", the push always adds its item, and deletes the key's
-        item if that item is waiting. Replacing needs the permission ``write``.
+        waiting or running. With "latest", the key runs with its newest value: a push changes the
+        waiting item, or waits for the running item. Each push then restarts `delay`, until
+        `max_delay` after the first push (ten times `delay` by default). With "replace", the push
+        deletes the waiting item, and adds a new item at the end of the queue. "latest" and
+        "replace" need the permission ``write``.
 
         With `at`, an aware datetime or seconds since 1970, the item cannot be claimed until the
         leader's wall clock reaches that time. Unlike `delay`, it is not postponed by downtime.
@@ -86,6 +90,7 @@ class Queue(Bridge[AioQueue[V]]):
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
                 dedupe_mode=dedupe_mode,
+                max_delay=max_delay,
                 labels=labels,
                 held_by=held_by,
                 timeout=timeout,
@@ -102,6 +107,7 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe_key: Callable[[V], str | None] | None = None,
         dedupe: Union[Duration, Callable[[V], Duration | None], None] = None,
         dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
+        max_delay: Union[Duration, Callable[[V], Duration | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
         held_by: HeldBy | None = None,
         timeout: Duration | None = None,
@@ -117,6 +123,7 @@ class Queue(Bridge[AioQueue[V]]):
                 dedupe_key=dedupe_key,
                 dedupe=dedupe,
                 dedupe_mode=dedupe_mode,
+                max_delay=max_delay,
                 labels=labels,
                 held_by=held_by,
                 timeout=timeout,

@@ -15,7 +15,7 @@ public final class ListedItem<T> {
   public enum State {
     /** Waiting for a worker, or for a limit. */
     READY,
-    /** Waiting for an earlier item of its group. */
+    /** Waiting for an earlier item of its group, or for the running item of its key. */
     BLOCKED,
     /** Waiting for a delay, a time or a retry. */
     DELAYED,
@@ -100,6 +100,11 @@ public final class ListedItem<T> {
   /** Returns the dedupe key, while the item holds it. Listings show only keys with a mode. */
   public Optional<String> dedupeKey() {
     return fields.optionalText("dedupeKey");
+  }
+
+  /** Returns whether the node knows that the item's key has a newer value, or was cancelled. */
+  public boolean isSuperseded() {
+    return fields.flag("superseded");
   }
 
   /** Returns {@code high}, {@code normal} or {@code low} if the queue has priorities. */

@@ -54,10 +54,26 @@ public final class PushOption {
   }
 
   /**
-   * Atomically deletes the key's waiting item, and gives the key to the new item. With {@link
-   * #delay} this debounces, and with {@link #at} it reschedules. The push is never dropped, so add
-   * a {@link #group} if the item must not run beside a predecessor that is already running. The
-   * caller needs the permission {@code write}.
+   * Runs the key with its newest value. The push changes the key's waiting item, or adds an item
+   * that waits for the key's running item. With {@link #delay} this debounces, and with {@link #at}
+   * it reschedules. The caller needs the permission {@code write}.
+   */
+  public static PushOption dedupeLatest(String key) {
+    return new PushOption(dedupeKey(key).fields.with("dedupeMode", "latest"));
+  }
+
+  /**
+   * Limits how long after its first push further pushes with {@link #dedupeLatest} can postpone an
+   * item. The default is ten times the {@link #delay}.
+   */
+  public static PushOption maxDelay(Duration time) {
+    return new PushOption(Fields.of("maxDelayMs", Clock.millis("the time", time)));
+  }
+
+  /**
+   * Atomically deletes the key's waiting item, and adds the new item at the end of the queue. An
+   * item that is already running continues, and can be retried. Most programs need {@link
+   * #dedupeLatest} instead. The caller needs the permission {@code write}.
    */
   public static PushOption dedupeReplace(String key) {
     return new PushOption(dedupeKey(key).fields.with("dedupeMode", "replace"));

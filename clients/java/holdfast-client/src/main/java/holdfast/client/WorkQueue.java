@@ -144,8 +144,8 @@ public final class WorkQueue<T> {
   }
 
   /**
-   * Returns the item that holds a dedupe key, without claiming it. An item holds the key of {@link
-   * PushOption#dedupeUntilFinished} or {@link PushOption#dedupeReplace} even while it is claimed or
+   * Returns the item that holds a dedupe key, without claiming it. An item holds a key with a mode,
+   * such as {@link PushOption#dedupeLatest}, even while it is claimed or
    * dead.
    */
   public Optional<ListedItem<T>> find(String key) {
@@ -153,7 +153,7 @@ public final class WorkQueue<T> {
   }
 
   /**
-   * Atomically deletes the item that holds a dedupe key, unless the item is running. The caller
+   * Atomically deletes the item that holds a dedupe key, unless the item is running. With {@link PushOption#dedupeLatest}, a running item is not retried. The caller
    * needs the permission {@code write}.
    */
   public Cancellation cancel(String key) {

@@ -28,6 +28,23 @@ class QueueKeysTest extends QueueFixture {
   }
 
   @Test
+  void runsAKeyWithItsLatestValue() throws Exception {
+    var latest = PushOption.dedupeLatest("k");
+    var first = queue.push("1", latest, PushOption.delay(LONG));
+    assertThrows(
+        HoldfastException.class,
+        () -> queue.push("2", latest, PushOption.delay(LONG), PushOption.maxDelay(ZERO)));
+    assertThat(queue.push("2", latest)).isEqualTo(first);
+    start(worker());
+    var call = script.next();
+    queue.push("3", latest);
+    assertThat(queue.items(ItemSelection.all()).map(ListedItem::isSuperseded))
+        .containsExactly(true, false);
+    call.finish();
+    assertThat(List.of(call.hold.value(), script.next().hold.value())).containsExactly("2", "3");
+  }
+
+  @Test
   void keepsTheKeyOfARunningItem() throws Exception {
     queue.push("1", dedupeUntilFinished("k", ZERO));
     start(worker());
