@@ -89,6 +89,7 @@ func Connect(options Options) (*Client, error) {
 		link: link{
 			home: home, last: -1,
 			failures: map[int]error{}, known: map[int][]string{}, suspects: map[string]bool{},
+			correctedAt: map[int]time.Time{},
 		},
 		policy:    policy{pace: defaultPace, probe: probeIdle{}},
 		addresses: addresses{},

@@ -102,6 +102,10 @@ func hiddenStruct(v reflect.Value) (found reflect.Type) {
 			return v.Type()
 		}
 	case reflect.Slice, reflect.Array:
+		// The kinds before Array are booleans and numbers, such as the bytes of a large []byte.
+		if v.Type().Elem().Kind() < reflect.Array {
+			return nil
+		}
 		for i := 0; found == nil && i < v.Len(); i++ {
 			found = hiddenStruct(v.Index(i))
 		}

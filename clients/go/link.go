@@ -36,6 +36,8 @@ type link struct {
 
 	known    map[int][]string // the last answer of DNS for each endpoint
 	suspects map[string]bool  // until the next connection, only a lookup leads to these addresses
+	// correctedAt is when an answer of DNS last closed a connection to each endpoint.
+	correctedAt map[int]time.Time
 
 	failures    map[int]error // the last failure of each endpoint in the current outage
 	warned      bool          // the current outage has been logged

@@ -17,6 +17,8 @@ const (
 	repeatLookupInterval = 2 * time.Second
 	// timeForAttempts is the least time for several attempts, of which the first may reach a frozen node.
 	timeForAttempts = 5 * time.Second
+	// correctionLifetime covers the longest wait before a reconnect.
+	correctionLifetime = 3 * time.Second
 )
 
 var errOtherCluster = errors.New("the node belongs to another cluster")
@@ -49,6 +51,9 @@ func (c *Client) lookUp(ctx context.Context, endpoint int, host string) lookupRe
 // late while a lease is in danger.
 func (a *attempt) resolve(ctx context.Context, host string) ([]string, error) {
 	c := a.s.c
+	if corrected := a.correctedAddresses(); len(corrected) > 0 {
+		return corrected, nil
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan lookupResult, 1)
@@ -74,6 +79,18 @@ func (a *attempt) resolve(ctx context.Context, host string) ([]string, error) {
 			offer.Reset(offerInterval)
 		}
 	}
+}
+
+// correctedAddresses returns the answer that has just closed a connection. With another lookup, a
+// slow resolver with rotating addresses would close every connection.
+func (a *attempt) correctedAddresses() (addresses []string) {
+	c := a.s.c
+	c.locked(a.ctx, func() {
+		if time.Since(c.link.correctedAt[a.endpoint]) < correctionLifetime {
+			addresses = slices.Clone(c.link.known[a.endpoint])
+		}
+	})
+	return addresses
 }
 
 // earlierAddresses returns nothing unless waiting any longer would endanger a lease.
@@ -118,6 +135,7 @@ func (c *Client) confirmAddress(cn *conn, host, address string) {
 		result := c.lookUp(c.closed, cn.endpoint, host)
 		if result.err == nil || isUnknownName(result.err) {
 			if !slices.Contains(result.addresses, address) {
+				c.locked(c.closed, func() { c.link.correctedAt[cn.endpoint] = time.Now() })
 				c.lost(cn, errors.New("the name no longer resolves to this address"))
 			}
 			return

@@ -64,6 +64,46 @@ func TestFailureOfDNSDoesNotCostALock(t *testing.T) {
 	}
 }
 
+func TestSlowResolverWithRotatingAddressesCausesOneMoreReconnect(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		c := must(Connect(Options{Endpoints: []string{"all0"}, Dial: v.dial, Logger: quiet, TTL: 5 * time.Second}))
+		v.t.Cleanup(func() { c.Close() })
+		var lookups atomic.Int32
+		c.settings.lookup = func(ctx context.Context, host string) ([]net.IPAddr, error) {
+			if !sleep(ctx, 700*time.Millisecond) {
+				return nil, ctx.Err()
+			}
+			return resolvingTo([]string{"127.0.0.11", "127.0.0.10"}[lookups.Add(1)%2])(ctx, host)
+		}
+		held := must(c.Lock("a").Acquire(context.Background()))
+		pass(2 * time.Second)
+		v.set(0, down)
+		v.set(0, healthy)
+		pass(time.Minute)
+		wantEqual(v.t, "the dials", v.dialCounts(), [3]int{2, 1})
+		wantEqual(v.t, "the lock's error", held.Err(), nil)
+	})
+}
+
+func TestEarlierAddressIsLeftOnlyIfAnAnswerLacksIt(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		_, held, current := cutHolder(v, failingLookup)
+		pass(time.Minute)
+		current.Store(resolvingTo("127.0.0.10"))
+		pass(time.Minute)
+		wantEqual(v.t, "the dials", v.dialCounts(), [3]int{2})
+
+		current.Store(resolver(failingLookup))
+		v.set(0, down)
+		v.set(0, healthy)
+		pass(time.Minute)
+		wantEqual(v.t, "the lock's error", held.Err(), nil)
+		current.Store(resolver(unknownName))
+		pass(time.Minute)
+		wantEqual(v.t, "whether the lock is lost", held.Err() != nil, true)
+	})
+}
+
 func TestUnknownNameHasNoEarlierAddress(t *testing.T) {
 	inVirtualCluster(t, false, func(v *virtualCluster) {
 		_, _, current := cutHolder(v, unknownName)

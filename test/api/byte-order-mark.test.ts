@@ -6,6 +6,7 @@ import { keepingMarks } from "../../clients/typescript/core/protocol/marks.js";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { markedNameLog } from "../../src/api/calls/marked-names.js";
 import { decodeMsgpack, decodeRequests, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
+import { restoreMark } from "../../src/replica/host/dispatch/marked-keys.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 
 const LONG = `\ufeff${"x".repeat(62)}`;
@@ -41,6 +42,8 @@ test("a decoder that keeps marks gets the original frame", () => {
 
 test("over msgpack, a long name loses one mark, and content keeps its mark", () => {
   const [kept, lost] = [asBytes(LONG), LONG.slice(1)];
+  const texts = "prevValue progress note output command description why".split(" ");
+  for (const field of texts) expect(received({ [field]: LONG })).toEqual({ [field]: kept });
   const params = { name: LONG, key: SHORT, names: [LONG], group: `\ufeff${LONG}`, error: LONG };
   const items = [{ value: LONG, labels: { value: LONG } }];
   expect(received({ ...params, items })).toEqual({
@@ -74,9 +77,30 @@ test("by default, the client sends values and the keys of grants as bytes, and n
   const params = { key: LONG, value: LONG, after: LONG, heldBy: { key: LONG } };
   const exact = { value: bytes, after: bytes, heldBy: { key: bytes } };
   expect(keepingMarks("kv.put", params, false)).toEqual({ key: LONG, ...exact });
-  expect(keepingMarks("slot.finish", params, false)).toEqual({ key: bytes, ...exact });
+  for (const op of ["lock.release", "election.resign", "slot.finish", "job.finish"])
+    expect(keepingMarks(op, params, false)).toEqual({ key: bytes, ...exact });
+  for (const field of ["prevValue", "toKey"])
+    expect(keepingMarks("kv.put", { [field]: LONG }, false)).toEqual({ [field]: bytes });
   const plain = { key: "a", items: [{ value: SHORT }] };
   expect(keepingMarks("kv.put", plain, true)).toBe(plain);
+});
+
+test("a key's mark is restored only for a grant that exists under no other key", () => {
+  const key = LONG.slice(1);
+  const after = (op: string, params: object, stored: Record<string, object>) => {
+    const kv = new Map(Object.entries(stored));
+    restoreMark({ state: { kv } } as never, op, params);
+    return params;
+  };
+  const [marked, grant] = [asBytes(LONG), { [asBytes(LONG)]: { request: {} } }];
+  expect(after("lock.release", { key }, grant)).toEqual({ key: marked });
+  expect(after("kv.put", { key, heldBy: { key } }, grant)).toEqual({
+    key,
+    heldBy: { key: marked },
+  });
+  expect(after("kv.delete", { key }, grant)).toEqual({ key });
+  expect(after("lock.release", { key }, { [marked]: { request: null } })).toEqual({ key });
+  expect(after("lock.release", { key }, { ...grant, [key]: {} })).toEqual({ key });
 });
 
 test("each marked name is logged once, up to a limit, and no secret or value is logged", () => {

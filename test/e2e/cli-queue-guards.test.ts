@@ -55,7 +55,14 @@ test("an unused --key does not widen a purge or a requeue", async () => {
 
 test("a script's unused TLS key is accepted in silence", async () => {
   writeFileSync(join(cluster.directory, "secret"), "");
-  const lines = ["--key /missing/k", "--key client.KEY", "--key=", "--key secret", "--reason a"];
+  const lines = [
+    "--key /missing/k",
+    "--key client.KEY",
+    "--key=",
+    "--key secret",
+    "--key a/b",
+    "--reason a",
+  ];
   for (const line of lines) {
     await post("push", { name: "scripted", value: "1" });
     const options = { cwd: cluster.directory, environment: { HOLDFAST_KEY: "order-7" } };
@@ -79,6 +86,20 @@ test("only a terminal warns of an unused --key and of an argument that is not UT
   expect(await shownBy(`${push} Müller`)).not.toContain("holdfast:");
 });
 
+test("a terminal asks before it ignores a --key that looks like a relative path", async () => {
+  await post("push", { name: "slashed", value: "1" });
+  for (const [answer, code, ready] of [
+    ["\n", 2, 1],
+    ["y\n", 0, 0],
+  ] as const) {
+    const terminal = inTerminal(typed("queue", "purge", "slashed", "--all", "--key", "orders/7"));
+    await terminal.shows(/(Ignore --key and continue)\?/);
+    terminal.type(answer);
+    expect(await terminal.ended()).toBe(code);
+    expect(await post("inspect", { name: "slashed" })).toMatchObject({ ready });
+  }
+});
+
 test("--keep-dead 12M asks in a terminal, and not in a script", async () => {
   const name = "kept";
   const keptMs = async () =>
@@ -95,6 +116,7 @@ test("--keep-dead 12M asks in a terminal, and not in a script", async () => {
   }
   expect(await shownBy(configure("13m"))).toContain("780000");
   expect(await shownBy(`${configure("14M")} < /dev/null`)).toContain("840000");
+  expect(await shownBy(`${configure("16M")} 2>&1 | cat`)).toContain("960000");
   expect(await queue(`configure ${name} --keep-dead 15M`)).toMatchObject({ code: 0, err: "" });
 });
 

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from holdfast_client import RAW
+from holdfast_client import RAW, HoldfastError
 from holdfast_client._values import VALUE_BYTES, to_json
 
 
@@ -28,6 +28,11 @@ def test_a_batch_is_shortened_only_if_it_exceeds_a_frame(holdfast, count, is_esc
     holdfast.queue("large").push_all(values)
     [item] = holdfast.queue("large", RAW).claim()
     assert (json.loads(item.value), item.value.isascii()) == (values[0], is_escaped)
+
+
+def test_a_batch_of_another_codec_is_never_changed(holdfast):
+    with pytest.raises(HoldfastError):
+        holdfast.queue("large", RAW).push_all([json.dumps("д" * 250_000).encode()] * 3)
 
 
 def test_a_registry_lists_json_with_a_byte_order_mark(holdfast):

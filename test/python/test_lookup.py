@@ -74,6 +74,23 @@ def test_an_unknown_name_has_no_earlier_address():
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("answer", ["127.0.0.1", "127.0.0.2"])
+def test_an_answer_that_closes_a_connection_serves_the_reconnect(answer):
+    class Urgent:
+        def on_late_lookup(self, known, _waited_ms):
+            return known
+
+    async def main():
+        resolver, known, has_moved = Resolver(), {}, answer != "127.0.0.1"
+        resolver.answer = answer
+        assert await lookup.Lookup("a", 1, resolver, known).contradicts("127.0.0.1") == has_moved
+        resolver.answer = TEMPORARY
+        again = lookup.Lookup("a", 1, resolver, known)
+        assert (list(await again.targets(Urgent())), again.is_confirmed) == ([answer], has_moved)
+
+    asyncio.run(main())
+
+
 class FailingLookups(World):
     def __init__(self):
         super().__init__()

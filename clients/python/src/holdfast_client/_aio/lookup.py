@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import socket
+import time
 from collections.abc import Awaitable
 from typing import Any, Callable
 
@@ -21,12 +22,25 @@ Known = dict[tuple[str, int], Targets]
 
 OFFER_EVERY = 0.1
 REPEAT_AFTER = 2.0
+#: This time covers the longest wait before a reconnect.
+CORRECTION_LASTS = 3.0
 _NO_SUCH_NAME = (socket.EAI_NONAME, getattr(socket, "EAI_NODATA", socket.EAI_NONAME))
 
 
 def _is_unknown_name(error: BaseException | None) -> bool:
     """Other failures, such as a timeout, say nothing about the name's addresses."""
     return isinstance(error, socket.gaierror) and error.errno in _NO_SUCH_NAME
+
+
+class _Correction(Targets):
+    """A result that has just closed a connection, and that the reconnect therefore uses.
+
+    With another lookup, a slow resolver with rotating addresses would close every connection.
+    """
+
+    def __init__(self, targets: Targets) -> None:
+        super().__init__(targets)
+        self.until = time.monotonic() + CORRECTION_LASTS
 
 
 class Lookup:
@@ -48,8 +62,11 @@ class Lookup:
         return targets
 
     async def targets(self, events: WireEvents) -> Targets:
-        if self._name not in self._known:
+        last = self._known.get(self._name)
+        if last is None:
             return await self._current()
+        if isinstance(last, _Correction) and time.monotonic() < last.until:
+            return last
         loop = asyncio.get_running_loop()
         lookup, began = loop.create_task(self._current()), loop.time()
         try:
@@ -71,7 +88,10 @@ class Lookup:
         """Repeats the lookup until DNS answers, and returns whether the name has lost `address`."""
         while True:
             try:
-                return address not in await asyncio.wait_for(self._current(), REPEAT_AFTER)
+                current = await asyncio.wait_for(self._current(), REPEAT_AFTER)
+                if address not in current:
+                    self._known[self._name] = _Correction(current)
+                return address not in current
             except asyncio.TimeoutError:
                 # The next lookup joins the pending lookup, so a slow answer still counts.
                 await asyncio.sleep(OFFER_EVERY)

@@ -335,7 +335,8 @@ class Queue(HidesInternals, Generic[V]):
     ) -> Cancellation:
         """Deletes the item that holds `dedupe_key`, and frees the key.
 
-        A claimed item is spared. With `include_running`, it is deleted, and its worker loses it.
+        A claimed item is spared, but with the mode "latest" it is not retried. With
+        `include_running`, it is deleted, and its worker loses it.
         """
         params = {
             "name": self.name,

@@ -243,7 +243,8 @@ class Queue(Bridge[AioQueue[V]]):
     ) -> Cancellation:
         """Deletes the item that holds `dedupe_key`, and frees the key.
 
-        A claimed item is spared. With `include_running`, it is deleted, and its worker loses it.
+        A claimed item is spared, but with the mode "latest" it is not retried. With
+        `include_running`, it is deleted, and its worker loses it.
         """
         return self._run(
             lambda queue: queue.cancel(dedupe_key, include_running=include_running, timeout=timeout)

@@ -64,7 +64,7 @@ final class Call implements AutoCloseable {
   private boolean concernsItem;
   private boolean mayHaveApplied;
   private boolean mayHaveReachedNode;
-  private boolean wasAnsweredByProxy;
+  private int proxyStatus;
   private Consumer<HoldfastException> onRetry = failure -> {};
   private int timeouts;
   private long sentAtMs;
@@ -139,7 +139,12 @@ final class Call implements AutoCloseable {
 
   /** Whether the last response was not a node's. */
   boolean wasAnsweredByProxy() {
-    return wasAnsweredByProxy;
+    return proxyStatus != 0;
+  }
+
+  /** Whether the last response was a proxy's, with a status from 400 to 499. */
+  boolean wasRejectedByProxy() {
+    return proxyStatus / 100 == 4;
   }
 
   /** False if a proxy has rejected every request that was sent, with a status from 400 to 499. */
@@ -201,7 +206,7 @@ final class Call implements AutoCloseable {
   Fields attemptAt(Node node, byte[] body, long timeoutMs) throws InterruptedException {
     boolean couldHaveApplied = mayHaveApplied;
     boolean couldHaveReachedNode = mayHaveReachedNode;
-    wasAnsweredByProxy = false;
+    proxyStatus = 0;
     HttpResponse response = exchange(node, body, timeoutMs);
     Object json;
     try {
@@ -218,8 +223,8 @@ final class Call implements AutoCloseable {
     Fields error = fields.object("error");
     if (!error.has("code") || !error.has("outcome")) {
       String problem = "HTTP status " + response.status() + " from a proxy or another service";
-      wasAnsweredByProxy = true;
-      mayHaveReachedNode = couldHaveReachedNode || response.status() / 100 != 4;
+      proxyStatus = response.status();
+      mayHaveReachedNode = couldHaveReachedNode || !wasRejectedByProxy();
       // An acknowledgement with steps has no time limit, so retries would keep its item forever.
       if (response.status() == 413 && knownLease != null && operation.equals("kv.txn")) {
         mayHaveApplied = couldHaveApplied;

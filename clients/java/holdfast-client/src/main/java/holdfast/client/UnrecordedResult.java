@@ -31,10 +31,12 @@ final class UnrecordedResult {
     long now = Clock.now();
     // A proxy also answers during an outage, but then the check fails too.
     boolean isBlocked = call.wasAnsweredByProxy() && hasCheckPassed;
+    // A gateway that rejects the request's path also rejects the check.
+    boolean isReported = isBlocked || (call.wasRejectedByProxy() && now >= beganMs + PATIENCE_MS);
     String message =
         "the result of " + state.name + " is still not recorded; retrying: " + failure.getMessage();
-    state.blockedResult = isBlocked ? failure.withMessage(message) : null;
-    if ((isBlocked || now >= beganMs + state.lease.ttlMs) && now >= warnsAtMs) {
+    state.blockedResult = isReported ? failure.withMessage(message) : null;
+    if ((isReported || now >= beganMs + state.lease.ttlMs) && now >= warnsAtMs) {
       warnsAtMs = now + WARNING_INTERVAL_MS;
       Threads.LOG.log(WARNING, message);
     }

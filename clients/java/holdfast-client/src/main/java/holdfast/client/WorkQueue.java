@@ -145,16 +145,16 @@ public final class WorkQueue<T> {
 
   /**
    * Returns the item that holds a dedupe key, without claiming it. An item holds a key with a mode,
-   * such as {@link PushOption#dedupeLatest}, even while it is claimed or
-   * dead.
+   * such as {@link PushOption#dedupeLatest}, even while it is claimed or dead.
    */
   public Optional<ListedItem<T>> find(String key) {
     return contents.find(key).map(fields -> new ListedItem<>(fields, codec));
   }
 
   /**
-   * Atomically deletes the item that holds a dedupe key, unless the item is running. With {@link PushOption#dedupeLatest}, a running item is not retried. The caller
-   * needs the permission {@code write}.
+   * Atomically deletes the item that holds a dedupe key, unless the item is running. With {@link
+   * PushOption#dedupeLatest}, a running item is not retried. The caller needs the permission {@code
+   * write}.
    */
   public Cancellation cancel(String key) {
     return cancel(key, false);

@@ -11,9 +11,11 @@ import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -24,6 +26,7 @@ class BlockedResultTest extends QueueFixture {
   private final AtomicInteger rejections = new AtomicInteger();
   private final AtomicInteger checks = new AtomicInteger();
   private volatile boolean rejectsAll;
+  private volatile String rejectedPath = "";
   private volatile int status = 403;
   private HttpServer gateway;
   private Holdfast behindGateway;
@@ -36,7 +39,8 @@ class BlockedResultTest extends QueueFixture {
       if (new String(body, UTF_8).startsWith("{\"heldBy")) {
         checks.incrementAndGet();
       }
-      if ((rejectsAll || body.length > 8192) && answer != 200) {
+      boolean isRejected = exchange.getRequestURI().getPath().equals(rejectedPath);
+      if ((isRejected || rejectsAll || body.length > 8192) && answer != 200) {
         rejections.incrementAndGet();
         exchange.sendResponseHeaders(answer, -1);
         return;
@@ -99,6 +103,20 @@ class BlockedResultTest extends QueueFixture {
     assertThat(hf.kv().get(name)).isPresent();
     assertThat(errors).isEmpty();
     assertThat(workerStatus().state()).isEqualTo(State.RUNNING);
+  }
+
+  @Test
+  void aRejectedPathIsReportedAndLogged() {
+    var logged = new CopyOnWriteArrayList<String>();
+    var logger = Logger.getLogger(Threads.LOG.getName());
+    logger.setFilter(record -> logged.add(record.getMessage()));
+    try {
+      rejectedPath = "/v1/kv/txn";
+      blockResult();
+      until(() -> logged.stream().anyMatch(line -> line.contains("still not recorded")));
+    } finally {
+      logger.setFilter(null);
+    }
   }
 
   @Test
