@@ -265,10 +265,26 @@ async function keyItems({ write }, name) {
 }
 
 /**
+ * Leaves a key with a delayed item, and a key whose running item has a successor.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
+async function keepLatestValues({ write, done }, [{ lease }], name) {
+  const latest = { name, dedupeKey: "running", dedupeMode: "latest" };
+  await write("queue/push", { ...latest, value: "first" });
+  await done("queue/claim", { name, lease });
+  await write("queue/push", { ...latest, value: "second" });
+  const delays = { delayMs: 86_400_000, maxDelayMs: 86_400_000 };
+  for (const value of ["old", "new"])
+    await write("queue/push", { ...latest, ...delays, dedupeKey: "delayed", value });
+  return [["queue/items", { name }]];
+}
+
+/**
  * Snapshots and log entries have separate encodings, so both must contain these features.
  * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
  */
 const writeFeatures = async (node, leases, place, format) => [
+  ...(format >= 11 ? await keepLatestValues(node, leases, `latest-${place}`) : []),
   ...(format >= 10 ? await keyItems(node, `keyed-${place}`) : []),
   ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
   ...(format >= 10 ? await prioritizeQueue(node, leases, `priorities-${place}`) : []),

@@ -35,6 +35,13 @@ function commandsOf(seed: number, driver: Driver): () => Command {
       dedupeMs: one(0, 2_000),
       ...maybe(2, { dedupeMode: one("untilFinished", "replace") }),
     }),
+    ...maybe(4, {
+      dedupeKey: key(),
+      dedupeMs: 0,
+      dedupeMode: "latest",
+      ...maybe(2, { group: "" }),
+      ...maybe(6, { delayMs: 0, atMs: driver.machine.state.wallTimeMs + one(-1, 500) }),
+    }),
   });
   let leases = 10;
   return () => {

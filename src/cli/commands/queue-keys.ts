@@ -49,7 +49,7 @@ export function cancel(): Command {
       if (json) printJson(result);
       else if (isDeleted) print(`${outcome} item ${id}`);
       else if (outcome === "notFound") say(notFound(name, key));
-      else say(`item ${id} is running and was not cancelled; to stop it, add --include-running`);
+      else say(`item ${id} is running and was not interrupted; to stop it, add --include-running`);
       return isDeleted ? EXIT.done : EXIT.negative;
     }),
   );

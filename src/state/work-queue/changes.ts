@@ -114,6 +114,7 @@ export function fail(
   }
   remove(state, queue, item, "deleted");
   reportTenantClaim(state, item, isReturned ? "returned" : lost, failed.error);
+  workQueues.closeIfUnused(queue);
   return (successor && workQueues.item(queue, successor.id)) ?? { ...item, dead: true, dueMs: 0 };
 }
 

@@ -14,8 +14,8 @@ export function dropKeysWork({ name }: { readonly name: string }, state: Readonl
 
 /**
  * An item keeps the text of its dedupe key. That is harmless, because an item frees a key only if
- * the key still refers to that item. Keys with the mode `latest` stay, because they keep older values
- * from running.
+ * the key still refers to that item. Keys with the mode `latest` stay, because they keep older
+ * values from running.
  */
 export function applyQueueDropKeys(
   state: ReplicatedState,

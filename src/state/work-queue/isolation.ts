@@ -61,8 +61,10 @@ export function isolateCrashed(state: ReplicatedState, ended: readonly Crashed[]
   let last = "";
   const placeOf = ({ item }: Crashed): number => Number(goesLast(state, item));
   for (const { item, waited } of ended.toSorted((a, b) => placeOf(a) - placeOf(b))) {
+    // A superseded item counts as dead, and its queue may have been deleted with it.
+    if (item.dead) continue;
     const { maxAttempts } = state.workQueues.ofItem(item).settings;
-    if (item.dead || item.crashes < Math.max(MIN_CRASHES, maxAttempts / 2)) continue;
+    if (item.crashes < Math.max(MIN_CRASHES, maxAttempts / 2)) continue;
     const waiting = waited === undefined ? undefined : lastAfter(state, keyOf(waited));
     isolateBehind(state, waiting ?? items.get(last), items.get(keyOf(item)));
     if (waiting === undefined) last = keyOf(item);

@@ -1,7 +1,7 @@
 /**
  * The dedupe mode `latest`, which runs a key with its newest value. The key names the item with
- * that value. While another item of the key is claimed, the named item is its *successor* and cannot
- * be claimed, and the claimed item is *superseded* and is never retried.
+ * that value. While another item of the key is claimed, the named item is its *successor* and
+ * cannot be claimed, and the claimed item is *superseded* and is never retried.
  *
  *     the key's item      a push                       the end of a superseded claim
  *     ------------------------------------------------------------------------------------------

@@ -54,6 +54,17 @@ test("an item is replaced, found and cancelled by its key", async () => {
   expect(await queue("find", name, "007", "--json")).toMatchObject({ code: 1, out: "null\n" });
 });
 
+test("a key keeps its item and gets the latest value", async () => {
+  const push = (...words: string[]) => queue("push", "saves", ...words, "--dedupe=7");
+  const latest = ["--dedupe-mode=latest", "--delay=1h"];
+  const { out } = await push("old", ...latest);
+  expect(await push("new", ...latest, "--max-delay=2h")).toMatchObject({ code: 0, out });
+  for (const wrong of [["--max-delay=2h"], [...latest, "--dedupe-for=1m"]])
+    expect(await push("x", ...wrong)).toMatchObject({ code: 2 });
+  expect((await push("x", ...latest, "--max-delay=1m")).err).toContain("less than the delay");
+  expect(await queue("find", "saves", "7")).toMatchObject(printed(/ new\n$/));
+});
+
 test("priorities and expiry are turned on, shown and turned off", async () => {
   const name = "exports";
   const { settings: defaults } = await post("inspect", { name });

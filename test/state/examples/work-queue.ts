@@ -176,6 +176,7 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
       },
       "write",
     ],
+    [{ kind: "queue.push", name: "q", items: [{ value: "", dedupeMode: "latest" }] }, "write"],
   ],
   "queue.claim": [
     [{ kind: "queue.claim", name: "q", lease: LEASE, limit: 1, asksAgain: false }, "work write"],

@@ -235,6 +235,35 @@ function tenantCase(): Case {
   };
 }
 
+/** Every key is raised to another level, and is pushed again during its run and after its death. */
+function latestCase(): Case {
+  const keyed = (n: number) => ({ dedupeKey: uuid(n), dedupeMode: "latest" as const });
+  const items = itemCase(keyed, { priorityLabel: "level", maxAttempts: 2 });
+  const push = (labels: object) => (world: World) =>
+    world.each(n => ({
+      kind: "queue.push",
+      name: "mails",
+      items: [{ value: `{"user":${n}}`, ...keyed(n), ...labels }],
+    }));
+  const claim = (world: World) => claimAll(world, () => "mails");
+  return {
+    ...items,
+    stages: {
+      pushed: push({}),
+      raised: push({ labels: { level: "high" } }),
+      claimed: claim,
+      "with successors": push({}),
+      inherited: world => nackAll(world, "retry", "connection refused"),
+      dead: world => {
+        world.pass(2 * HOUR_MS);
+        claim(world);
+        nackAll(world, "dead", ERROR);
+      },
+      "pushed again": push({}),
+    },
+  };
+}
+
 /** Every tenant has one item of each priority. */
 function prioritiesCase(): Case {
   const items = itemCase(
@@ -270,6 +299,7 @@ const QUEUES: Record<string, Case> = {
     n => ({ dedupeKey: uuid(n), dedupeMode: "replace", labels: { level: "low" } }),
     { priorityLabel: "level" },
   ),
+  "items with their latest values": latestCase(),
   "dedupe keys": {
     tables: ["workQueues", "observed"],
     prepare: grantFew,

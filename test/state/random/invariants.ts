@@ -60,7 +60,7 @@ function wrongSummaries(
   const count = (group: string, isDead: boolean): number =>
     joined.filter(item => item.group === group && item.dead === isDead).length;
   const wanted = JSON.stringify([
-    view.tenantConfig === null ? waitOf(items) : view.waitingSinceMs,
+    view.tenantConfig === null ? waitOf(state, items) : view.waitingSinceMs,
     items.filter(({ blocks }) => blocks).length,
     items.filter(({ dead, blocks }) => dead && !blocks).length,
     [...new Set(joined.map(({ group }) => group))]

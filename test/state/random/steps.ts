@@ -16,7 +16,7 @@ export function pushedItems({ dice, value }: Subjects): PushedItem[] {
       })),
       ...dice.maybe(8, () => ({
         dedupeKey: dice.one("k", "l"),
-        dedupeMode: dice.one(...(["untilFinished", "replace"] as const)),
+        dedupeMode: dice.one(...(["untilFinished", "replace", "latest", "latest"] as const)),
       })),
     })),
     {

@@ -4,15 +4,14 @@ import { type QueueItem, stateOf } from "../../../src/state/work-queue/item.js";
 import type { Tenant } from "../../../src/state/work-queue/tenants/tenant.js";
 import type { WorkQueue } from "../../../src/state/work-queue/work-queue.js";
 
-/** The start of the longest wait among the items. */
-export function waitOf(items: readonly QueueItem[]): number | null {
+/** The start of the longest wait among the items, including that of the items they replaced. */
+export function waitOf({ observed }: ObservedState, items: readonly QueueItem[]): number | null {
   const waits = items
     .filter(item => stateOf(item) === "ready" || stateOf(item) === "blocked")
-    .map(one =>
-      one.group !== "" && one.attempt === 0 && one.groupPosition === one.id
-        ? one.pushedMs
-        : one.sinceMs,
-    );
+    .map(one => {
+      const hasJoinedAtOnce = one.group !== "" && one.attempt === 0 && one.groupPosition === one.id;
+      return (hasJoinedAtOnce ? one.pushedMs : one.sinceMs) - observed.replacements.waitedMs(one);
+    });
   return waits.length === 0 ? null : Math.min(...waits);
 }
 
@@ -30,10 +29,10 @@ function claimableOf({ tenantConfig }: WorkQueue, { record }: Tenant, own: reado
 }
 
 function wrongTenant(
+  state: ObservedState,
   queue: WorkQueue,
   tenant: Tenant,
   own: readonly QueueItem[],
-  waitingSinceMs: number | null,
 ): string | null {
   const { name, exception, pause, recentClaims } = tenant.record;
   const hasSettings = exception !== null || pause !== null || recentClaims.length > 0;
@@ -42,17 +41,17 @@ function wrongTenant(
     return "has limits that cannot apply";
   if (name !== "" && own.some(({ labels }) => labels?.[queue.tenantConfig?.label ?? ""] !== name))
     return "contains an item of another tenant";
-  const wanted = String([claimableOf(queue, tenant, own), waitOf(own)]);
-  const found = String([tenant.claimable, waitingSinceMs]);
+  const wanted = String([claimableOf(queue, tenant, own), waitOf(state, own)]);
+  const found = String([tenant.claimable, state.observed.ofTenant(tenant).waitingSinceMs]);
   return found === wanted ? null : `is summarized as ${found}, not ${wanted}`;
 }
 
 export function wrongTenants(
-  { observed, workQueues }: ObservedState,
+  state: ObservedState,
   name: string,
   items: readonly QueueItem[],
 ): string | null {
-  const queue = workQueues.get(name);
+  const queue = state.workQueues.get(name);
   if (!queue?.tenants)
     return queue?.tenantConfig || items.some(item => item.tenant) ? "has lost its tenants" : null;
   const { shared, byName } = queue.tenants;
@@ -61,7 +60,7 @@ export function wrongTenants(
   const numberOf = (item: QueueItem) => item.tenant || queue.number;
   for (const tenant of all) {
     const own = items.filter(item => numberOf(item) === tenant.record.number);
-    const problem = wrongTenant(queue, tenant, own, observed.ofTenant(tenant).waitingSinceMs);
+    const problem = wrongTenant(state, queue, tenant, own);
     if (problem !== null) return `tenant "${tenant.record.name}" ${problem}`;
   }
   return null;

@@ -40,12 +40,15 @@ export function levelsText(state: ObservedState, { nowMs }: Moment, name: string
   return sentences.join("");
 }
 
-/** Returns advice if the late items may be waiting behind less urgent items of their groups. */
+/**
+ * Returns advice if the late items may be waiting behind less urgent items of their groups. Omit
+ * `declaredMs` for the wait for a tenant's limit, which the waits of the levels exclude.
+ */
 export function groupOrderAdvice(
   state: ObservedState,
   { nowMs }: Moment,
   name: string,
-  declaredMs: number,
+  declaredMs = Number.NEGATIVE_INFINITY,
 ): string[] {
   const levels = viewPriorities(state, name, nowMs);
   const isPossible =

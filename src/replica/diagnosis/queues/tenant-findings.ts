@@ -192,7 +192,7 @@ function limitedTenants(problem: Problem): Words {
     code: "tenant-limited",
     severity: declaredMs > 0 ? "warning" : "notice",
     ...stated(limitedSummary(problem), details),
-    advice: [...groupOrderAdvice(state, moment, name, declaredMs), advice].join(" "),
+    advice: [...groupOrderAdvice(state, moment, name), advice].join(" "),
   };
 }
 

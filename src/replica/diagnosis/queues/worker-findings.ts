@@ -47,9 +47,10 @@ export function workerFindings(
   if (queue.settings.paused || moment.isQuiet) return stuck === null ? [] : [stuck];
   const slow =
     withoutWorker(state, moment, queue, tenants) ??
-    oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants) ??
-    failingKeys(state, moment, queue);
-  return [stuck, slow].filter(one => one !== null);
+    oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
+  // A queue has at most one finding of each code.
+  const failing = slow?.code === "backlog-old" ? null : failingKeys(state, moment, queue);
+  return [stuck, slow, failing].filter(one => one !== null);
 }
 
 /** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */

@@ -1,6 +1,7 @@
 /**
  * The claimed and dead items that have lost their dedupe keys to later pushes. Such an item runs an
- * older value if it is requeued. Snapshots do not record that, so a node knows only what it has seen.
+ * older value if it is requeued. Snapshots do not record that, so a node knows only the cases
+ * that it has seen.
  */
 import type { QueueItem } from "../item.js";
 

@@ -1,0 +1,159 @@
+/** Regular pushes of a key hide neither its wait nor its failures. */
+import { describe, expect, test } from "vitest";
+import { MINUTE, Situation } from "../../diagnosis/situation.js";
+
+const name = "sync";
+
+function begin(dedupeMode: "replace" | "latest" | "untilFinished", hasTenants = false) {
+  const t = new Situation();
+  const lease = t.alive("worker");
+  t.do("queue.configure", { name, maxAttempts: 3, priorityLabel: "level" });
+  if (hasTenants) t.do("queue.configuretenants", { name, label: "tenant" });
+  const push = (more = {}) =>
+    t.do("queue.push", {
+      name,
+      value: "",
+      dedupeKey: "k",
+      dedupeMode,
+      labels: { tenant: "acme" },
+      ...more,
+    });
+  const claim = () => ({ name, token: t.do("queue.claim", { name, lease }).items[0]?.token ?? 0 });
+  const everyMinute = (minutes: number, step: () => unknown) => {
+    for (let minute = 0; minute < minutes; minute++) {
+      step();
+      t.pass(MINUTE);
+    }
+  };
+  const declare = () => t.do("diagnosis.expect", { kind: "queue", name, waitMs: 5 * MINUTE });
+  const warnings = () => t.findings().filter(one => one.name === name && one.severity !== "notice");
+  return { t, push, claim, everyMinute, declare, warnings };
+}
+
+describe.each([
+  ["replace", false],
+  ["replace", true],
+  ["latest", false],
+  ["latest", true],
+] as const)("the mode %s (tenants: %s)", (mode, hasTenants) => {
+  test("a missing worker is reported, and a claim ends the wait", () => {
+    const { t, push, claim, everyMinute, declare, warnings } = begin(mode, hasTenants);
+    everyMinute(3, () => push({ delayMs: 5_000 }));
+    expect(warnings()).toMatchObject([{ code: "no-worker" }]);
+    declare();
+    everyMinute(4, () => push({ delayMs: 5_000 }));
+    expect(warnings()).toMatchObject([{ code: "no-worker" }]);
+    t.do("queue.nack", { ...claim(), outcome: "return" });
+    expect(t.do("queue.inspect", { name }).waitingMs).toBeLessThan(MINUTE);
+  });
+
+  test("an item that is never due is quiet", () => {
+    const { push, everyMinute, declare, warnings } = begin(mode, hasTenants);
+    declare();
+    everyMinute(10, () => push({ delayMs: 2 * MINUTE }));
+    expect(warnings()).toEqual([]);
+  });
+
+  test("the delays of retries add up", () => {
+    const { t, push, claim, everyMinute, declare, warnings } = begin(mode, hasTenants);
+    declare();
+    everyMinute(7, () => {
+      push();
+      t.do("queue.nack", { ...claim(), outcome: "return", delayMs: MINUTE - 1_000 });
+    });
+    t.do("queue.nack", { ...claim(), outcome: "return", delayMs: MINUTE });
+    expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  });
+
+  test("failures add up until a success", () => {
+    const { t, push, claim, everyMinute, warnings } = begin(mode, hasTenants);
+    const failAndPush = () => {
+      t.do("queue.nack", { ...claim(), error: "HTTP 401" });
+      push();
+    };
+    push();
+    everyMinute(2, failAndPush);
+    expect(warnings()).toEqual([]);
+    everyMinute(1, failAndPush);
+    const cause = expect.stringMatching(/1 dedupe key keep failing.*HTTP 401/);
+    expect(warnings()).toMatchObject([{ code: "backlog-old", cause }]);
+    t.do("queue.ack", claim());
+    push();
+    everyMinute(2, failAndPush);
+    expect(warnings()).toEqual([]);
+  });
+});
+
+test("failures add up if a key is pushed during every run", () => {
+  const { t, push, claim, everyMinute, warnings } = begin("latest");
+  push();
+  everyMinute(4, () => {
+    const claimed = claim();
+    push();
+    t.do("queue.nack", { ...claimed, error: "HTTP 401" });
+  });
+  expect(warnings()).toMatchObject([{ cause: expect.stringMatching(/keep failing.*HTTP 401/) }]);
+});
+
+test("a failing low key does not count as an advance of the low backlog", () => {
+  const { t, push, claim, everyMinute, declare, warnings } = begin("latest");
+  const low = { labels: { level: "low" } };
+  declare();
+  push(low);
+  push({ ...low, dedupeKey: "starved" });
+  everyMinute(6, () => {
+    const claimed = claim();
+    push(low);
+    t.do("queue.nack", { ...claimed, outcome: "return" });
+  });
+  claim();
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+});
+
+test.each([
+  ["replace", "claimed"],
+  ["replace", "dead"],
+  ["untilFinished", "dead"],
+] as const)("an item that loses its key to %s while %s must not be requeued", (mode, when) => {
+  const { t, push, claim, warnings } = begin(mode);
+  const first = push();
+  const claimed = claim();
+  if (when === "claimed") push();
+  t.do("queue.nack", { ...claimed, outcome: "dead", error: "no use" });
+  if (when === "dead") push();
+  t.do("queue.nack", { ...claim(), outcome: "dead", error: "no use" });
+
+  const [finding] = warnings();
+  expect([finding?.advice, finding?.action]).toEqual([
+    expect.stringContaining("the 1 item that the listing marks as superseded"),
+    undefined,
+  ]);
+  const { items } = t.do("queue.items", { name });
+  expect(items.map(({ superseded }) => superseded)).toEqual([true, undefined]);
+  t.do("queue.purge", { name, ids: ["id" in first ? first.id : 0] });
+  expect(warnings()).toMatchObject([{ code: "dead-items", action: "requeue" }]);
+});
+
+test("a limited tenant's finding names the group that holds an urgent item back", () => {
+  const { t, push, claim, warnings } = begin("untilFinished", true);
+  t.do("queue.configuretenants", { name, label: "tenant", maxClaimed: 1 });
+  t.do("diagnosis.expect", { kind: "queue", name, waitMs: MINUTE });
+  const of = (dedupeKey: string, level: string) => ({ dedupeKey, labels: { tenant: "a", level } });
+  for (let n = 0; n < 20; n++) push({ ...of(`${n}`, "low"), group: `${n}` });
+  push({ ...of("urgent", "high"), group: "19" });
+  for (let n = 0; n < 5; n++) {
+    const claimed = claim();
+    t.pass(20_000);
+    t.do("queue.ack", claimed);
+  }
+  claim();
+  expect(warnings()).toMatchObject([
+    {
+      code: "tenant-limited",
+      cause: expect.stringMatching(
+        /1 high item is waiting.*behind earlier items of the same group/,
+      ),
+      advice: expect.stringContaining("never overtakes within its group"),
+    },
+  ]);
+});
