@@ -100,6 +100,8 @@ export const RARE = {
   "a key was replaced": "a replacing push finds a waiting or dead item",
   "a running item lost its key": "a replacing push finds a claimed item",
   "a cancel interrupted an item": "the claimed item is deleted",
+  "a key reached its longest delay": "a push with the mode latest cannot postpone its item in full",
+  "a successor inherited a failed run": "the key was pushed while its item was claimed",
   "an overdue level went first": "a more urgent item could have been claimed",
   "an item kept its number": "a later attempt draws the number that the item has",
   "several names granted at once": "a multi-lock request gets all of its locks",

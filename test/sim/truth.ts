@@ -31,6 +31,7 @@ import { Items } from "./items.js";
 import { JobModel } from "./job-model.js";
 import { ReportModel } from "./job-reports.js";
 import { KeyHistory } from "./key-history.js";
+import { isForLatest, LatestModel } from "./latest/model.js";
 import { type Conditions, LeaseModel } from "./lease-model.js";
 import { LockModel } from "./lock-model.js";
 import { raiseStateLimits } from "./ordinary-limits.js";
@@ -98,6 +99,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly jobs: JobModel;
   readonly items: Items;
   readonly tenants: TenantModel;
+  readonly latest: LatestModel;
   readonly #turns: RetryTurns;
   readonly claimTimes: ClaimTimes;
   readonly #diagnosis: DiagnosisModel;
@@ -148,6 +150,7 @@ export class Truth implements MachineOutput, Conditions {
     this.jobs = new JobModel(this.machine, fail);
     this.items = new Items(fail);
     this.tenants = new TenantModel(fail);
+    this.latest = new LatestModel(this.machine, fail);
     this.#turns = new RetryTurns(this.machine, fail);
     this.claimTimes = new ClaimTimes(fail);
     this.#diagnosis = new DiagnosisModel(this.machine, fail);
@@ -236,6 +239,7 @@ export class Truth implements MachineOutput, Conditions {
     const queue = workQueues.get(TENANTS_QUEUE);
     this.tenants.compare(clusterTimeMs, id => (queue && workQueues.item(queue, id)) !== undefined);
     this.tenants.entryOver(clusterTimeMs);
+    this.latest.compare();
 
     // Larger queues are checked less often, so that the cost of an entry stays constant.
     if (this.index % (1 + (workQueues.items.size >> 2)) !== 0) return;
@@ -280,6 +284,7 @@ export class Truth implements MachineOutput, Conditions {
     this.#reports.answered(command, result, again);
     this.jobs.answered(command, result, again);
     if (isForTenants(command)) this.#answerTenants(command, result, again);
+    else if (isForLatest(command)) this.latest.answered(command, result, again);
     else this.items.answered(this.machine, command, result, again);
     this.#turns.answered(result);
     this.claimTimes.answered(this.machine, command, result);
@@ -339,7 +344,10 @@ export class Truth implements MachineOutput, Conditions {
     this.#audit.leaseEnded();
     this.items.leaseEnded(lease.id);
     // A private lease is released with its last claim, before the model sees that command.
-    if (reason !== "released") this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
+    if (reason !== "released") {
+      this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
+      this.latest.leaseEnded(lease.id);
+    }
     // A lock below a directory ends with the directory's lease, whatever its own TTL.
     const { command } = this.#audit;
     const isNamed = command?.kind === "lease.expire" && command.leases.includes(lease.id);

@@ -24,6 +24,7 @@ import { jobOperators } from "./job-operators.js";
 import { jobAdministrators, jobWorkers } from "./job-workers.js";
 import { knownLeases } from "./known-leases.js";
 import { lateEnabling, missedEnabling } from "./late-enabling.js";
+import { latestValues } from "./latest/program.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
 import { partitionWorkers } from "./partition-workers.js";
@@ -125,6 +126,7 @@ const RARE = {
   partitions: { oneIn: 8, parts: times(3, "shard", partitionWorkers) },
   queueTenants: { oneIn: 10, parts: times(3, "queue-tenants", queueTenants) },
   keyedQueue: { oneIn: 10, parts: times(3, "queue-keys", queueKeys) },
+  latestValues: { oneIn: 12, parts: times(3, "latest-values", latestValues) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
 

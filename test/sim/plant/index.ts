@@ -12,6 +12,7 @@ import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_OUTPUT_BUGS } from "./job-output.js";
 import { JOB_REPORT_BUGS } from "./job-reports.js";
 import { JOB_BUGS } from "./jobs.js";
+import { LATEST_BUGS } from "./latest.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
 import { MEMORY } from "./memory.js";
@@ -47,6 +48,7 @@ export const BUGS: readonly Bug[] = [
   ...RETRY_TURN_BUGS,
   ...QUEUE_TENANT_BUGS,
   ...QUEUE_KEY_BUGS,
+  ...LATEST_BUGS,
   ...JOB_BUGS,
   ...JOB_OUTPUT_BUGS,
   ...JOB_REPORT_BUGS,

@@ -10,8 +10,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replacement is dropped while the earlier item runs",
     file: `${STATE}/dedupe-keys.js`,
-    find: 'dedupeMode === "replace"',
-    replace: 'dedupeMode === "replace" && !item?.token',
+    find: 'dedupeMode === "replace" ||',
+    replace: '(dedupeMode === "replace" && !item?.token) ||',
     withinSeeds: 5,
     why: "the last value is never delivered",
     by: /wrongly dropped/,
@@ -20,8 +20,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replacement deletes a running item",
     file: `${STATE}/dedupe-keys.js`,
-    find: "item?.token === 0 && !item.dead",
-    replace: "item !== undefined && !item.dead",
+    find: "item === undefined || item.token > 0",
+    replace: "item === undefined",
     withinSeeds: 5,
     why: "two items of a group run at the same time",
     by: /vanished while it was claimed/,
@@ -30,8 +30,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replaced item stays in the queue",
     file: `${STATE}/push.js`,
-    find: "replaced !== undefined",
-    replace: "false",
+    find: 'remove(state, queue, earlier, "deleted");',
+    replace: "",
     withinSeeds: 5,
     why: "an outdated value is delivered",
     by: /is not in the queue/,
@@ -39,7 +39,7 @@ const KEYS: readonly Bug[] = [
   },
   {
     name: "keys: a replacement deletes another tenant's item",
-    file: `${STATE}/push-growth.js`,
+    file: `${STATE}/push-conflicts.js`,
     find: "labelOf(holder.labels, label) === labelOf(labels, label)",
     replace: "true",
     withinSeeds: 5,
@@ -50,7 +50,7 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replacement needs room for another item",
     file: `${STATE}/push-growth.js`,
-    find: "this.#countRemoved(change, replaced);",
+    find: "this.#countRemoved(change, earlier);",
     replace: "",
     withinSeeds: 10,
     why: "a full tenant cannot update its items",
@@ -70,8 +70,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a finished item frees its successor's key",
     file: `${STATE}/dedupe-keys.js`,
-    find: "taken?.id !== id",
-    replace: "taken === undefined",
+    find: "taken.id === id &&",
+    replace: "",
     withinSeeds: 5,
     why: "a replacement cannot be cancelled",
     by: /held its key|a cancel reported|find missed/,
@@ -110,8 +110,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: snapshots lack the lifetime of keys",
     file: `${STATE}/snapshot.js`,
-    find: 'from.boolean("untilFinished")',
-    replace: 'from.boolean("untilFinished") && false',
+    find: 'mode === "plain"',
+    replace: 'mode !== "latest"',
     withinSeeds: 10,
     why: "a restarted node frees a key at the claim",
     overrides: WITH_SNAPSHOTS,

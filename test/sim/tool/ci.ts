@@ -32,11 +32,11 @@ const DISASTERS: readonly Task[] = [
   const tenants = at === 1 ? "on" : "off";
   return { seed: at + 1, overrides: { disaster: { ...parseDisaster(plan), tenants } } };
 });
-/** Few seeds draw the workload for keys and priorities together with an upgrade. */
-const KEYED: Task = {
+/** Few seeds draw the workloads for keys and priorities together with an upgrade. */
+const KEYED: readonly Task[] = ["queue-keys", "latest-values"].map(workload => ({
   seed: 1,
-  overrides: { workloads: Array(3).fill("queue-keys"), upgrade: "finalized" },
-};
+  overrides: { workloads: Array(3).fill(workload), upgrade: "finalized" },
+}));
 /** The number of further seeds that may be tried for each idle plan, and for the idle faults. */
 const MAX_FURTHER = 100;
 /** The greatest share of histories that the checker may leave undecided. */
@@ -56,7 +56,7 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   const tasks = [
     ...FLEETS,
     ...DISASTERS,
-    KEYED,
+    ...KEYED,
     ...FIXED_SCENARIOS.map(scenario => ({ seed: 1, overrides: { scenario } })),
     ...first.map(seed => ({ seed, twice: TWICE.includes(seed) })),
   ];
