@@ -1,5 +1,4 @@
 /** Runs the code of the queue recipes with the packaged test kit, in virtual time. */
-import { once } from "node:events";
 import type { Client, Item } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import type { TestCluster } from "../../src/testing/index.js";
@@ -27,7 +26,7 @@ afterEach(() => cluster.close());
 
 test("every TypeScript block is a file that these tests or the tenant tests run", () => {
   expect(files.names.join(" ")).toBe(
-    "documents.ts progress.ts retries.ts batch.ts schedules.ts results.ts cancel.ts scale.ts",
+    "documents.ts progress.ts retries.ts batch.ts schedules.ts results.ts scale.ts",
   );
   expect(blocksOf(PAGE, "ts")).toHaveLength(files.names.length);
 });
@@ -164,14 +163,4 @@ test("a caller receives its item's result, or a timeout", async () => {
   expect(await convert(hf, "acme", "text")).toBe("TEXT");
   stop.abort();
   await working;
-});
-
-test("cancelling an item stops its handler", async () => {
-  const { cancel } = await load("cancel.ts");
-  const imports = hf.queue("imports");
-  const { id } = await imports.push("file");
-  const { signal } = (await imports.claim())[0]!;
-  const aborted = once(signal, "abort");
-  expect([await cancel(hf, id), await cancel(hf, id)]).toEqual([true, false]);
-  await aborted;
 });

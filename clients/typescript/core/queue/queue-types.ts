@@ -88,10 +88,10 @@ export interface PushOptions {
   readonly dedupeMs?: number;
   /**
    * Makes the item keep `dedupeKey` until the item is done or deleted. With `untilFinished`, the
-   * push is a duplicate while the key's item is waiting or running. With `latest`, the key runs with
-   * its newest value: a push changes the waiting item, or waits for the running item, and `delayMs`
-   * debounces. With `replace`, the push deletes the waiting item, and adds a new item at the end of
-   * the queue. `latest` and `replace` need the permission `write`.
+   * push is a duplicate while the key's item is waiting or running. With `latest`, the key runs
+   * with its newest value: a push changes the waiting item, or waits for the running item, and
+   * `delayMs` debounces. With `replace`, the push deletes the waiting item, and adds a new item at
+   * the end of the queue. `latest` and `replace` need the permission `write`.
    */
   readonly dedupeMode?: "untilFinished" | "replace" | "latest";
   /**
