@@ -43,10 +43,8 @@ export class Replacements {
     const failures = before.failures + prev.attempt - next.attempt;
     if (waitedMs === 0 && failures === 0) return;
 
-    const history =
-      prev.attempt === 0
-        ? { ...before, waitedMs, failures }
-        : { waitedMs, failures, failedMs: prev.sinceMs, error: shortened(prev.error) };
+    const failedMs = prev.attempt === 0 ? before.failedMs : prev.sinceMs;
+    const history = { waitedMs, failures, failedMs, error: shortened(prev.error) || before.error };
     this.#histories.set(next.id, history);
     if (failures + next.attempt >= maxAttempts && failures > 0)
       this.#failing.set(failingKey(next.queue, history, next.id), history);
