@@ -26,7 +26,10 @@ const withoutErrorTexts = {
 
 /** The parts of the client that the type `PageClient` in src/ui/connection.ts does not offer. */
 const UNUSED = [
+  "cluster/cluster",
+  "cluster/leases",
   "hook/hook",
+  "job/job-control",
   "job/schedule",
   "kv/kv",
   "kv/registry",
@@ -36,6 +39,7 @@ const UNUSED = [
   "partition/partitions",
   "queue/queue-claims",
   "queue/queue-pushes",
+  "queue/queue-tenants",
   "queue/queue-worker",
   "request/wait-reserve",
   "session/lease",
@@ -54,6 +58,17 @@ const withoutUnusedClasses = {
       : null,
 };
 
+/**
+ * Empties the default codec of queues, because the web UI neither pushes nor claims items.
+ * @type {import("vite").Plugin}
+ */
+const withoutJsonCodec = {
+  name: "without-json-codec",
+  enforce: "pre",
+  transform: (_code, id) =>
+    id.endsWith("/core/queue/json-codec.ts") ? "export const jsonCodec = () => null;" : null,
+};
+
 /** @param {string} root */
 export async function makePage(root) {
   const { build } = await import("vite");
@@ -65,7 +80,7 @@ export async function makePage(root) {
     root,
     configFile: false,
     logLevel: "warn",
-    plugins: [withoutErrorTexts, withoutUnusedClasses],
+    plugins: [withoutErrorTexts, withoutUnusedClasses, withoutJsonCodec],
     resolve: {
       conditions: ["holdfast-source", "module", "browser", "production"],
       alias: [
