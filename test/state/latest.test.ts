@@ -54,6 +54,7 @@ describe.each([
     q.push("-1", inMs(q, 100_000));
     q.pass(50_000);
     q.push("-2", { ...LATEST, delayMs: 1_000 });
+    expect(found(q).atMs).toBe(0);
     expectDue(q, 1_000, "-2");
   });
 
@@ -83,6 +84,42 @@ describe.each([
     q.nack("a2", "retry", 60_000);
     q.push("a3", inMs(q, -1));
     expect([q.claim(), found(q).attempt]).toEqual(["a3", 3]);
+  });
+
+  it.each(["-1/g", "-x/g -1/g"])("a past time changes only the value and labels in %s", items => {
+    const q = new Queue(reloads);
+    for (const item of items.split(" ")) q.push(item, item[1] === "1" ? level("old") : {});
+    const before = found(q);
+    q.push("-2/g", inMs(q, -1));
+    expect(found(q)).toEqual({ ...before, value: "-2", labels: null });
+  });
+
+  it("a successor in another tenant's order keeps its own level", () => {
+    const q = new Queue(reloads);
+    q.configure({ priorityLabel: "level" });
+    q.push("a1", level("high"));
+    q.claim();
+    q.on();
+    q.push("a2", LATEST);
+    q.nack("a1", "retry");
+    expect([found(q).priority, q.claim()]).toEqual([undefined, "a2"]);
+  });
+
+  it("a successor takes the run's error, and releases the item that is isolated behind it", () => {
+    const q = running();
+    q.configure({ maxAttempts: 6, retryMs: 1, retryMaxMs: 1 });
+    q.push("-x");
+    q.run({ kind: "queue.nack", name, token: found(q).token, outcome: "return", error: "busy" });
+    for (const lease of ["b", "c", "d"]) {
+      q.run({ kind: "lease.grant", lease, ttlMs: 600_000, owner: "", labels: {} });
+      q.run({ kind: "queue.claim", name, lease, limit: 2, asksAgain: false });
+      q.run({ kind: "lease.revoke", lease });
+      q.pass(1);
+    }
+    expect(q.claim()).toBe("-1");
+    q.push("-2", LATEST);
+    q.nack("-1", "retry");
+    expect([found(q).error, q.claim()]).toEqual(["busy", "-2 -x"]);
   });
 
   it("a future time reschedules a ready item, and frees its group", () => {

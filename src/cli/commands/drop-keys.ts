@@ -13,7 +13,8 @@ interface DropOptions extends CommonOptions {
 
 const QUEUE_HELP = `
 The items remain. A repeated push is accepted again, so its work may be done
-twice. The keys are deleted in several steps, not atomically.`;
+twice. The keys are deleted in several steps, not atomically. Keys with the mode
+latest remain, because they end with their items.`;
 
 const SEQUENCE_HELP = `
 The next number does not change. A repeated key receives a new number, so an

@@ -49,7 +49,10 @@ export function cancel(): Command {
       if (json) printJson(result);
       else if (isDeleted) print(`${outcome} item ${id}`);
       else if (outcome === "notFound") say(notFound(name, key));
-      else say(`item ${id} is running and was not interrupted; to stop it, add --include-running`);
+      else
+        say(
+          `item ${id} is running and was not interrupted; to stop it, add --include-running. With the mode latest, it is not retried, and any newer value was deleted.`,
+        );
       return isDeleted ? EXIT.done : EXIT.negative;
     }),
   );

@@ -128,7 +128,10 @@ export function push(): Command {
       "do not deliver the item before this time, such as 2027-03-01T09:00+01:00",
       wallTimeMs,
     )
-    .option("--dedupe <key>", "add nothing if this key was pushed within --dedupe-for")
+    .option(
+      "--dedupe <key>",
+      "without --dedupe-mode, add nothing if this key was pushed within --dedupe-for",
+    )
     .option(
       "--dedupe-for <duration>",
       "how long the key is remembered; it is always kept until a worker claims the item " +

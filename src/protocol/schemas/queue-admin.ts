@@ -95,7 +95,7 @@ export const QueueConfigureResult = record({ settings: Settings });
 
 const counts = {
   ready: count("Items that are waiting for a worker, or for a limit."),
-  blocked: count("Items that are waiting for an earlier item of their group."),
+  blocked: count("Items that are waiting for an earlier item of their group or key."),
   delayed: count("Items whose delay has not passed yet."),
   claimed: count("Items that workers have claimed."),
   dead: count("Items that are no longer retried."),

@@ -172,6 +172,7 @@ export const ItemState = Type.Union(
       "A `blocked` item is waiting for an earlier item of its group, or for the running item of its dedupe key. A `delayed` item is waiting for its delay, its time or its next retry. A `dead` item is no longer retried.",
   },
 );
+/** For a superseded item, the result describes its successor, or else reports `dead`. */
 export const QueueNackResult = record({
   state: ItemState,
   dueInMs: Type.Optional(count("The delay before the next attempt.")),

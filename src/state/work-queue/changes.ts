@@ -10,7 +10,14 @@ import type { ReplicatedState } from "../replicated-state.js";
 import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
 import { isInGroup, type QueueItem, withDelay } from "./item.js";
-import { canBeRetriedIn, handOver, isSuccessor, isSuperseded, successorOf } from "./latest.js";
+import {
+  canBeRetriedIn,
+  firstDelayMs,
+  handOver,
+  isSuccessor,
+  isSuperseded,
+  successorOf,
+} from "./latest.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -106,8 +113,10 @@ export function fail(
   // that always fails would hold up its group for as long as the pushes continue.
   const { outcome, error = item.error, lost = "failed" } = failed;
   const isReturned = outcome === "return";
-  const ended = { ...item, error, attempt: item.attempt - Number(isReturned) };
-  if (successor !== undefined) workQueues.observer.itemReplaced(queue, ended, successor);
+  const attempt = item.attempt - Number(isReturned);
+  const ended = { ...item, error, attempt, dead: waitMs === null };
+  if (successor !== undefined)
+    workQueues.observer.itemReplaced(queue, ended, successor, firstDelayMs(state, successor));
   if (!isReturned) {
     reportBacklog(state, queue, 0, "failed");
     reportAttempt(state, queue, item, "failed", failed.error);

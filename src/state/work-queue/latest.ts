@@ -82,7 +82,7 @@ export const withNewValue = (item: QueueItem, pushed: PushedItem, priority: Prio
   );
 
 /** The remaining time for which a push has delayed the item. */
-const firstDelayMs = (state: ReadonlyState, { dueMs, atMs }: QueueItem): number =>
+export const firstDelayMs = (state: ReadonlyState, { dueMs, atMs }: QueueItem): number =>
   Math.max(0, atMs > 0 ? atMs - state.wallTimeMs : dueMs - state.clusterTimeMs);
 
 /**
@@ -123,7 +123,7 @@ export function handOver(
     higher(priority, priorityOf(successor)),
   );
 
-  workQueues.observer.itemReplaced(queue, claimed, heir);
+  workQueues.observer.itemReplaced(queue, claimed, heir, 0);
   workQueues.takeKey({ ...(contendedKey(state, queue, claimed) as TakenKey), supersededId: 0 });
   if (claimed.group !== "")
     (queue.groups.get(claimed.group) as IdQueue).replaceFirst(heir.id, isInGroup(successor));

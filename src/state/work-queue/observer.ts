@@ -9,8 +9,11 @@ import type { WorkQueue } from "./work-queue.js";
 export interface QueueObserver {
   /** `prev` is null for a new item, and `item` is null for a removed item. */
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void;
-  /** Called before `prev` is removed in favour of `next`, and before `next` is stored. */
-  itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem): void;
+  /**
+   * Called before `prev` is removed in favour of `next`, and before `next` is stored. `delayMs` is
+   * the time for which its push still delays `next`.
+   */
+  itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void;
   /** Called when an item loses its dedupe key to a push, but stays in the queue. */
   itemSuperseded(item: QueueItem): void;
   /** Called when a claim ends for any reason except the item's deletion. */

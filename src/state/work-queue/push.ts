@@ -7,7 +7,7 @@ import { endDelay, enqueue, remove } from "./changes.js";
 import { effectOn, inKeysGroup, type KeyHolder, MAX_DEDUPE_MS, newKey } from "./dedupe-keys.js";
 import { withDoubtedTime } from "./doubted-time.js";
 import { atPriority, inTenant, labelOf, NO_NUMBERS, type QueueItem, stateOf } from "./item.js";
-import { restartedDelayMs, withNewValue } from "./latest.js";
+import { firstDelayMs, restartedDelayMs, withNewValue } from "./latest.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -64,7 +64,9 @@ function checkLatest({
   if (dedupeMode !== "latest")
     return invalidBecause("maxDelayMs", "it applies only to the dedupe mode latest");
   if (maxDelayMs > MAX_DELAY_MS) return invalid("maxDelayMs");
-  return maxDelayMs < delayMs ? invalidBecause("maxDelayMs", "it is less than the delay") : null;
+  return maxDelayMs < delayMs
+    ? invalidBecause("maxDelayMs", "it is less than the delay; raise it, or omit it")
+    : null;
 }
 
 /** Returns undefined if the item's label names no level. */
@@ -153,7 +155,7 @@ export function push(
   if (isChanged) {
     changeItem(state, queue, item, pushed);
   } else if (earlier !== undefined && effect === "deleted") {
-    workQueues.observer.itemReplaced(queue, earlier, item);
+    workQueues.observer.itemReplaced(queue, earlier, item, firstDelayMs(state, item));
     // The replaced item goes second, so that its tenant is not deleted and keeps its turn.
     addItem(state, queue, item);
     remove(state, queue, earlier, "deleted");

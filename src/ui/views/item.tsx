@@ -5,7 +5,7 @@ import { deleteItems, mayWork, retryItems } from "../actions/queue-actions.js";
 import { useRead } from "../live.js";
 import { Age, Card, Empty, Named, Owner, Rest, Shown, UserText } from "../parts.js";
 import { asText, countText, dateTimeText, outputText, type Text } from "../words.js";
-import { GroupLink, ITEM_STATES, type Item } from "./items.js";
+import { GroupLink, type Item, stateText } from "./items.js";
 import { Value } from "./value.js";
 
 interface ItemProps {
@@ -26,7 +26,7 @@ function Facts({ name, item }: ItemProps) {
   return (
     <dl class="facts">
       <Fact label="State">
-        <span class={state === "dead" ? "bad" : ""}>{ITEM_STATES[state]}</span> for{" "}
+        <span class={state === "dead" ? "bad" : ""}>{stateText(item)}</span> for{" "}
         <Age ms={item.sinceMs} />
       </Fact>
       {dueInMs !== undefined && (state === "claimed" || state === "delayed") && (

@@ -26,6 +26,9 @@ export const ITEM_STATES: Readonly<Record<Item["state"], string>> = {
   dead: "dead",
 };
 
+export const stateText = ({ state, group }: Item): string =>
+  state === "blocked" && group === undefined ? "waiting for its key" : ITEM_STATES[state];
+
 function valueText({ value }: Item): string {
   const text = shown(value.slice(0, MAX_LETTERS + 1));
   return text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS)}…` : text;
@@ -89,7 +92,7 @@ const ItemRow = ({
       )}
     </td>
     <td data-label="State">
-      {ITEM_STATES[item.state]}
+      {stateText(item)}
       {item.state === "delayed" && item.dueInMs !== undefined && (
         <>
           , due in <Rest ms={item.dueInMs} />

@@ -8,12 +8,12 @@ import { RECENT_DEATH_MS } from "./times.js";
 export function failingKeys(
   state: ObservedState,
   moment: Moment,
-  { name, settings, counts }: WorkQueueView,
+  { name, counts }: WorkQueueView,
 ): Finding | null {
   const keys = failingKeysOf(state, name, moment.nowMs - RECENT_DEATH_MS);
   if (keys === null) return null;
 
-  const { count, error } = keys;
+  const { count, id, error } = keys;
   const last = error === "" ? "" : ` Last error: "${shownText(moment.bytes, error)}".`;
   return {
     kind: "queue",
@@ -22,12 +22,13 @@ export function failingKeys(
     severity: "warning",
     ...stated(
       `The items of ${plural(count, "dedupe key")} keep failing.`,
-      `Each key has failed at least ${plural(settings.maxAttempts, "time")} in a row, but new pushes keep its item from staying dead.${last}`,
+      `Each key has used up its attempts since its last success, but new pushes keep its item from staying dead. The key of item ${id} failed last.${last}`,
     ),
     waitingCount: counts.ready + counts.blocked,
     affectedCount: count,
+    itemId: id,
     advice:
       "Check the errors and the workers' logs, and fix the cause. The newest values are retried automatically.",
-    ...command(moment, "queue", "items", name),
+    ...command(moment, "queue", "items", name, "--show-keys"),
   };
 }

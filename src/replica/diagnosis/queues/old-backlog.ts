@@ -170,6 +170,8 @@ function slowAdvice(
     return "The queue's rate limit is holding items back. Raise the limit, or push fewer items.";
   if (settings.maxClaimed > 0 && counts.claimed >= settings.maxClaimed && counts.ready > 0)
     return `The queue has reached its limit of ${plural(settings.maxClaimed, "claimed item")}, so more workers do not help. Check whether its maxClaimed is still needed.`;
+  if (counts.ready === 0 && groupCount === 0 && counts.blocked > 0)
+    return "The items are waiting for the running items of their dedupe keys, so more workers do not help. If such long runs are normal, declare a longer wait with holdfast expect.";
   const areManyReady = (tenants?.slow.ready ?? 0) > counts.claimed;
   return groupCount > 0 && !areManyReady
     ? "Check which groups are behind, and why. More workers help only if many groups are ready."

@@ -21,11 +21,12 @@ export function levelsText(state: ObservedState, { nowMs }: Moment, name: string
   const levels = viewPriorities(state, name, nowMs);
   if (levels === null) return "";
 
+  const shared = state.workQueues.get(name)?.latestKeys ? "group or key" : "group";
   const sentences = PRIORITIES.map(priority => {
     const { ready, blocked, waitingMs } = levels[priority];
     if (ready + blocked === 0) return "";
     const wait = waitingMs === undefined ? "" : ` for up to ${formatDuration(waitingMs)}`;
-    const behind = blocked === 0 ? "" : ` (${blocked} behind earlier items of the same group)`;
+    const behind = blocked === 0 ? "" : ` (${blocked} behind earlier items of the same ${shared})`;
     const verb = ready + blocked === 1 ? "is" : "are";
     return ` ${plural(ready + blocked, `${priority} item`)} ${verb} waiting${wait}${behind}.`;
   });

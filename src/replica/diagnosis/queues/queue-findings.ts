@@ -211,7 +211,7 @@ function expiryText({ nowMs }: Moment, { settings }: WorkQueueView, { first }: D
 const repairText = (superseded: number): string =>
   superseded === 0
     ? "requeue or delete the items."
-    : `delete the ${plural(superseded, "item")} that the listing marks as superseded, before you requeue any other. Their keys were pushed again, so requeueing them would run outdated values.`;
+    : `delete the ${plural(superseded, "item")} that the listing marks as superseded, before you requeue any other. A superseded item would run an outdated value, because its key was pushed again.`;
 
 function deadItems(
   state: ObservedState,

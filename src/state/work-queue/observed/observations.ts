@@ -102,6 +102,7 @@ export class QueueObservations implements QueueObserver {
     if (from !== to) this.waits[from].move(owner, this.#waitedSinceMs, null);
     this.waits[to].move(owner, from === to ? this.#waitedSinceMs : null, sinceMs);
     this.superseded.put(prev, item);
+    if (item?.dead && this.superseded.has(item)) replacements.forget(item);
     this.retryWaits.put(owner, prev, item);
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
@@ -124,14 +125,17 @@ export class QueueObservations implements QueueObserver {
     levels.lowAdvancedMs = Math.max(levels.lowAdvancedMs, advancedMs(prev, item, this.#nowMs()));
   }
 
-  itemReplaced({ settings }: WorkQueue, prev: QueueItem, next: QueueItem): void {
+  itemReplaced({ settings }: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void {
     this.#replacedId = prev.id;
-    this.replacements.carry(prev, next, settings.maxAttempts, this.#nowMs());
-    this.retryWaits.carry(prev, next, this.#nowMs());
+    const replacement = { prev, next, delayMs, nowMs: this.#nowMs() };
+    this.replacements.carry(replacement, settings.maxAttempts);
+    this.retryWaits.carry(replacement);
   }
 
   itemSuperseded(item: QueueItem): void {
     this.superseded.add(item);
+    // The item no longer shows how its key fares.
+    if (item.dead) this.replacements.forget(item);
   }
 
   attemptEnded(queue: WorkQueue): void {

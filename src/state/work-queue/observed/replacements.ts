@@ -6,9 +6,10 @@ import { shortened } from "../../budget/room.js";
 import { KeyMap } from "../../kv/key-map.js";
 import { eightBytes } from "../../kv/number-key.js";
 import { itemKey, type QueueItem } from "../item.js";
-import { waitingSinceMs } from "./waits.js";
+import { carriedMs, type Replacement, waitingSinceMs } from "./waits.js";
 
 interface History {
+  readonly id: number;
   /** How long the key has been due since its last claim. Delays do not count. */
   waitedMs: number;
   /** The failed attempts that the item's own `attempt` does not include. */
@@ -17,37 +18,44 @@ interface History {
   readonly error: string;
 }
 
-const NO_HISTORY: Readonly<History> = { waitedMs: 0, failures: 0, failedMs: 0, error: "" };
+const NO_HISTORY: Readonly<History> = { id: 0, waitedMs: 0, failures: 0, failedMs: 0, error: "" };
 
 /** The keys that have failed as often as a dead item, without a success in between. */
 export interface FailingKeys {
   readonly count: number;
-  /** The start of the most recent error, or "". */
+  /** The current item of the key that has failed last, and the start of its error, or "". */
+  readonly id: number;
   readonly error: string;
 }
 
-const failingKey = (queue: number, { failedMs }: History, id: number): string =>
+const failingKey = (queue: number, { failedMs, id }: History): string =>
   [itemKey(queue, failedMs), eightBytes(id)].join("");
 
 export class Replacements {
   /** By the id of the key's current item. */
   readonly #histories = new Map<number, History>();
-  /** The histories of the failing keys whose items are not dead, by the time of the failure. */
+  /**
+   * The histories of the failing keys, by the time of the failure. A key stays here while its item
+   * is dead, because a finding that ends at every death would never last long enough for an alert.
+   */
   readonly #failing = new KeyMap<History>();
 
   /** `next` must not be stored yet, unless it is the successor of the claimed item `prev`. */
-  carry(prev: QueueItem, next: QueueItem, maxAttempts: number, nowMs: number): void {
+  carry({ prev, next, delayMs, nowMs }: Replacement, maxAttempts: number): void {
     const before = this.#histories.get(prev.id) ?? NO_HISTORY;
     const sinceMs = this.waitingSinceMs(prev) ?? nowMs - before.waitedMs;
-    const waitedMs = prev.token > 0 ? this.waitedMs(next) : nowMs - sinceMs;
-    const failures = before.failures + prev.attempt - next.attempt;
+    const waitedMs = prev.token > 0 ? this.waitedMs(next) : carriedMs(nowMs - sinceMs, delayMs);
+    // A worker can mark an item as dead in any attempt.
+    const attempts = prev.dead ? Math.max(prev.attempt, maxAttempts) : prev.attempt;
+    const failures = before.failures + attempts - next.attempt;
     if (waitedMs === 0 && failures === 0) return;
 
     const failedMs = prev.attempt === 0 ? before.failedMs : prev.sinceMs;
-    const history = { waitedMs, failures, failedMs, error: shortened(prev.error) || before.error };
+    const error = shortened(prev.error) || before.error;
+    const history = { id: next.id, waitedMs, failures, failedMs, error };
     this.#histories.set(next.id, history);
     if (failures + next.attempt >= maxAttempts && failures > 0)
-      this.#failing.set(failingKey(next.queue, history, next.id), history);
+      this.#failing.set(failingKey(next.queue, history), history);
   }
 
   /** `prev` and `item` have the same meaning as in `transition`. */
@@ -56,9 +64,15 @@ export class Replacements {
     if (prev === null || history === undefined) return;
 
     if (item !== null && item.token > 0) history.waitedMs = 0;
-    if (item === null || item.dead) this.#failing.delete(failingKey(prev.queue, history, prev.id));
     // A requeued item starts afresh.
-    if (item === null || prev.dead) this.#histories.delete(prev.id);
+    if (item === null || prev.dead) this.forget(prev);
+  }
+
+  forget(item: QueueItem): void {
+    const history = this.#historyOf(item);
+    if (history === undefined) return;
+    this.#failing.delete(failingKey(item.queue, history));
+    this.#histories.delete(item.id);
   }
 
   #historyOf({ id }: QueueItem): History | undefined {
@@ -80,8 +94,8 @@ export class Replacements {
   failingKeys(queue: number, afterMs: number): FailingKeys | null {
     const [from, to] = [itemKey(queue, Math.max(0, afterMs)), itemKey(queue + 1, 0)];
     let found: FailingKeys | null = null;
-    this.#failing.scanBackward(from, to, (_key, { error }) => {
-      found = { count: this.#failing.count(from, to), error };
+    this.#failing.scanBackward(from, to, (_key, { id, error }) => {
+      found = { count: this.#failing.count(from, to), id, error };
       return false;
     });
     return found;

@@ -30,7 +30,7 @@ export class RetryCounts {
   put(prev: QueueItem | null, item: QueueItem | null): void {
     if (prev !== null && awaitsRetry(prev)) {
       this.#count(prev, -1);
-      this.#returned.delete(prev.id);
+      if (item === null || !awaitsRetry(item)) this.#returned.delete(prev.id);
     }
     if (item === null || !awaitsRetry(item)) return;
     if (prev !== null && item.attempt < prev.attempt) this.#returned.add(item.id);

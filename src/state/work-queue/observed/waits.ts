@@ -22,6 +22,20 @@ export const sumOf = (counts: readonly WaitCount[]): WaitCount => ({
 export const earlier = (aMs: number | null, bMs: number | null): number | null =>
   aMs === null || bMs === null ? (aMs ?? bMs) : Math.min(aMs, bMs);
 
+/** See `QueueObserver.itemReplaced`. */
+export interface Replacement {
+  readonly prev: QueueItem;
+  readonly next: QueueItem;
+  readonly delayMs: number;
+  readonly nowMs: number;
+}
+
+const MAX_DEBOUNCE_MS = 300_000;
+
+/** Work that is rescheduled far beyond its wait is not late when it becomes due again. */
+export const carriedMs = (waitedMs: number, delayMs: number): number =>
+  delayMs > Math.max(waitedMs, MAX_DEBOUNCE_MS) ? 0 : waitedMs;
+
 /** The number of items, by queue and by the start of their wait. */
 class WaitStarts {
   readonly #counts = new KeyMap<number>();
@@ -88,9 +102,9 @@ export class RetryWaits extends WaitStarts {
   readonly #earlierMs = new Map<number, number>();
 
   /** Lets the replacement of an item continue that item's wait. */
-  carry(prev: QueueItem, next: QueueItem, nowMs: number): void {
+  carry({ prev, next, delayMs, nowMs }: Replacement): void {
     const currentMs = awaitsRetry(prev) ? nowMs - prev.sinceMs : 0;
-    const earlierMs = (this.#earlierMs.get(prev.id) ?? 0) + currentMs;
+    const earlierMs = carriedMs((this.#earlierMs.get(prev.id) ?? 0) + currentMs, delayMs);
     if (earlierMs > 0) this.#earlierMs.set(next.id, earlierMs);
   }
 

@@ -95,6 +95,92 @@ test("failures add up if a key is pushed during every run", () => {
   expect(warnings()).toMatchObject([{ cause: expect.stringMatching(/keep failing.*HTTP 401/) }]);
 });
 
+test("a key that is marked as dead is reported through a push, for a day", () => {
+  const { t, push, claim, warnings } = begin("latest");
+  const die = () => t.do("queue.nack", { ...claim(), outcome: "dead", error: "HTTP 422" });
+  push();
+  die();
+  push();
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  die();
+  expect(
+    warnings()
+      .map(({ code }) => code)
+      .sort(),
+  ).toEqual(["backlog-old", "dead-items"]);
+  t.do("queue.requeue", { name });
+  push({ dedupeMode: "replace" });
+  expect(warnings()).toEqual([]);
+
+  t.do("queue.cancel", { name, dedupeKey: "k" });
+  push();
+  const claimed = claim();
+  push({ delayMs: 2_000 * MINUTE });
+  const { items } = t.do("queue.items", { name });
+  expect(items.map(({ superseded }) => superseded)).toEqual([true, undefined]);
+  t.do("queue.nack", { ...claimed, outcome: "dead" });
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  t.pass(1_441 * MINUTE);
+  expect(warnings()).toEqual([]);
+});
+
+test.each(["claimed", "dead"])("a failing item that is superseded while %s is only dead", when => {
+  const { t, push, claim, warnings } = begin("replace");
+  for (let n = 0; n < 3; n++) {
+    push();
+    t.do("queue.nack", claim());
+  }
+  expect(push()).toEqual({ id: warnings()[0]?.itemId });
+  const claimed = claim();
+  if (when === "claimed") push();
+  t.do("queue.nack", { ...claimed, outcome: "dead" });
+  if (when === "dead") push();
+  expect(warnings()).toMatchObject([{ code: "dead-items" }]);
+});
+
+test("a cancelled run is listed as superseded", () => {
+  const { t, push, claim } = begin("latest");
+  push();
+  claim();
+  t.do("queue.cancel", { name, dedupeKey: "k" });
+  expect(t.do("queue.items", { name }).items).toMatchObject([{ superseded: true }]);
+});
+
+test("a queue has one finding about its late and its failing keys", () => {
+  const { t, push, claim, declare, warnings } = begin("latest");
+  declare();
+  push();
+  t.do("queue.nack", { ...claim(), outcome: "dead" });
+  push();
+  t.do("queue.nack", { ...claim(), delayMs: 10 * MINUTE });
+  t.pass(6 * MINUTE);
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+});
+
+test("a long postponement ends the key's wait", () => {
+  const { t, push } = begin("replace");
+  push();
+  t.pass(6 * MINUTE);
+  push({ delayMs: 7 * MINUTE });
+  t.pass(7 * MINUTE + 5_000);
+  expect(t.do("queue.inspect", { name }).waitingMs).toBeLessThan(MINUTE);
+});
+
+test("the findings know why a successor or a returned item is waiting", () => {
+  const { t, push, claim, declare, warnings } = begin("latest");
+  declare();
+  push();
+  t.do("queue.nack", { ...claim(), delayMs: 0 });
+  const claimed = claim();
+  push();
+  t.pass(6 * MINUTE);
+  expect(warnings()).toMatchObject([{ advice: expect.stringContaining("running items of their") }]);
+  t.do("queue.nack", { ...claimed, outcome: "return", delayMs: 10 * MINUTE });
+  push();
+  t.pass(6 * MINUTE);
+  expect(warnings()).toMatchObject([{ cause: expect.stringContaining("1 returned item") }]);
+});
+
 test("a failing low key does not count as an advance of the low backlog", () => {
   const { t, push, claim, everyMinute, declare, warnings } = begin("latest");
   const low = { labels: { level: "low" } };
