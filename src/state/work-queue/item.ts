@@ -64,8 +64,8 @@ export interface QueueItem {
   readonly tenant?: number;
   /** Whether the item was returned with a delay that its whole tenant must wait for. */
   readonly delaysTenant?: boolean;
-  /** The level that the item got from its pushes. A normal item does not need the field. */
-  readonly priority?: "high" | "low" | undefined;
+  /** The level that the item got from its pushes. A normal item does not have the field. */
+  readonly priority?: "high" | "low";
 }
 
 /** Returns a new item as a member of a tenant. The number 0 stands for no tenant. */
@@ -105,10 +105,38 @@ export function inTenant(item: QueueItem, tenant: number, delaysTenant = false):
 export const atPriority = (item: QueueItem, priority: Priority): QueueItem =>
   priority === "normal" ? item : Object.assign(item, { priority });
 
-/** Returns the item at another level. Like `inTenant`, it avoids a spread. */
-export function withPriority(item: QueueItem, level: Priority): QueueItem {
-  const priority = level === "normal" ? undefined : level;
-  return priority === item.priority ? item : Object.assign({}, item, { priority });
+/** Returns the item at another level. Only a literal gives the copy the size of a pushed item. */
+export function withPriority(item: QueueItem, priority: Priority): QueueItem {
+  if (priority === (item.priority ?? "normal")) return item;
+  if (item.tenant !== undefined)
+    return atPriority(inTenant(item, item.tenant, item.delaysTenant), priority);
+
+  const copy = {
+    queue: item.queue,
+    id: item.id,
+    value: item.value,
+    group: item.group,
+    dedupeKey: item.dedupeKey,
+    labels: item.labels,
+    pushedMs: item.pushedMs,
+    groupPosition: item.groupPosition,
+    rank: item.rank,
+    retryRank: item.retryRank,
+    attempt: item.attempt,
+    token: item.token,
+    lease: item.lease,
+    dueMs: item.dueMs,
+    atMs: item.atMs,
+    dead: item.dead,
+    blocks: item.blocks,
+    sinceMs: item.sinceMs,
+    error: item.error,
+    numbers: item.numbers,
+    crashes: item.crashes,
+    isIsolated: item.isIsolated,
+    nextIsolated: item.nextIsolated,
+  } satisfies Required<Omit<QueueItem, "priority" | "tenant" | "delaysTenant">>;
+  return atPriority(copy, priority);
 }
 
 /** Starts the delay of a retry at `sinceMs`, or ends the delay if `delayMs` is 0. */

@@ -102,7 +102,9 @@ class Queue(HidesInternals, Generic[V]):
         With `held_by`, the push fails unless that lock or item is still held. Up to 16 `labels`
         are stored with the item.
         """
-        item = self._item(value, group, delay, at, dedupe_key, dedupe, dedupe_mode, max_delay, labels)
+        item = self._item(
+            value, group, delay, at, dedupe_key, dedupe, dedupe_mode, max_delay, labels
+        )
         return _pushed(await self._push(item, held_by, timeout))
 
     async def push_all(
