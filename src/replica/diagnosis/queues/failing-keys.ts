@@ -14,7 +14,8 @@ export function failingKeys(
   if (keys === null) return null;
 
   const { count, id, error } = keys;
-  const last = error === "" ? "" : ` Last error: "${shownText(moment.bytes, error)}".`;
+  const last =
+    error === "" ? "" : ` The last error of such a key was "${shownText(moment.bytes, error)}".`;
   return {
     kind: "queue",
     name,

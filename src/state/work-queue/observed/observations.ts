@@ -20,6 +20,8 @@ import { awaitsRetry, earlier, RetryWaits, sumOf, type WaitCount, Waits } from "
 class ObservedQueue {
   /** The cluster time at which an attempt last ended, or 0. */
   lastWorkedMs = 0;
+  /** The last error of a failing key (`replacements.ts`). An error for each key would need room. */
+  keyError = "";
   /** Null until the queue has had a high or low item. */
   levels: QueueLevels | null = null;
   /** For each tenant that waits for its rate limit, the end of that wait. */
@@ -125,10 +127,11 @@ export class QueueObservations implements QueueObserver {
     levels.lowAdvancedMs = Math.max(levels.lowAdvancedMs, advancedMs(prev, item, this.#nowMs()));
   }
 
-  itemReplaced({ settings }: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void {
+  itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void {
     this.#replacedId = prev.id;
     const replacement = { prev, next, delayMs, nowMs: this.#nowMs() };
-    this.replacements.carry(replacement, settings.maxAttempts);
+    const isFailing = this.replacements.carry(replacement, queue.settings.maxAttempts);
+    if (isFailing && prev.error !== "") this.ofQueue(queue).keyError = prev.error;
     this.retryWaits.carry(replacement);
   }
 

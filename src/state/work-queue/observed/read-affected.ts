@@ -30,9 +30,11 @@ export function failingKeysOf(
   { observed, workQueues }: ObservedState,
   name: string,
   afterMs: number,
-): FailingKeys | null {
+): (FailingKeys & { readonly error: string }) | null {
   const queue = workQueues.get(name);
-  return queue === undefined ? null : observed.replacements.failingKeys(queue.number, afterMs);
+  if (queue === undefined) return null;
+  const keys = observed.replacements.failingKeys(queue.number, afterMs);
+  return keys && { ...keys, error: observed.ofQueue(queue).keyError };
 }
 
 /**

@@ -2,7 +2,6 @@
  * What the earlier items of a dedupe key have waited and failed. A replacement is a new item, so
  * without this history a key that is pushed regularly would never look late and never die.
  */
-import { shortened } from "../../budget/room.js";
 import { KeyMap } from "../../kv/key-map.js";
 import { eightBytes } from "../../kv/number-key.js";
 import { itemKey, type QueueItem } from "../item.js";
@@ -15,17 +14,15 @@ interface History {
   /** The failed attempts that the item's own `attempt` does not include. */
   readonly failures: number;
   readonly failedMs: number;
-  readonly error: string;
 }
 
-const NO_HISTORY: Readonly<History> = { id: 0, waitedMs: 0, failures: 0, failedMs: 0, error: "" };
+const NO_HISTORY: Readonly<History> = { id: 0, waitedMs: 0, failures: 0, failedMs: 0 };
 
 /** The keys that have failed as often as a dead item, without a success in between. */
 export interface FailingKeys {
   readonly count: number;
-  /** The current item of the key that has failed last, and the start of its error, or "". */
+  /** The current item of the key that has failed last. */
   readonly id: number;
-  readonly error: string;
 }
 
 const failingKey = (queue: number, { failedMs, id }: History): string =>
@@ -40,22 +37,25 @@ export class Replacements {
    */
   readonly #failing = new KeyMap<History>();
 
-  /** `next` must not be stored yet, unless it is the successor of the claimed item `prev`. */
-  carry({ prev, next, delayMs, nowMs }: Replacement, maxAttempts: number): void {
+  /**
+   * Returns whether the key is failing. `next` must not be stored yet, unless it is the successor
+   * of the claimed item `prev`.
+   */
+  carry({ prev, next, delayMs, nowMs }: Replacement, maxAttempts: number): boolean {
     const before = this.#histories.get(prev.id) ?? NO_HISTORY;
     const sinceMs = this.waitingSinceMs(prev) ?? nowMs - before.waitedMs;
     const waitedMs = prev.token > 0 ? this.waitedMs(next) : carriedMs(nowMs - sinceMs, delayMs);
     // A worker can mark an item as dead in any attempt.
     const attempts = prev.dead ? Math.max(prev.attempt, maxAttempts) : prev.attempt;
     const failures = before.failures + attempts - next.attempt;
-    if (waitedMs === 0 && failures === 0) return;
+    if (waitedMs === 0 && failures === 0) return false;
 
     const failedMs = prev.attempt === 0 ? before.failedMs : prev.sinceMs;
-    const error = shortened(prev.error) || before.error;
-    const history = { id: next.id, waitedMs, failures, failedMs, error };
+    const history = { id: next.id, waitedMs, failures, failedMs };
     this.#histories.set(next.id, history);
-    if (failures + next.attempt >= maxAttempts && failures > 0)
-      this.#failing.set(failingKey(next.queue, history), history);
+    const isFailing = failures + next.attempt >= maxAttempts && failures > 0;
+    if (isFailing) this.#failing.set(failingKey(next.queue, history), history);
+    return isFailing;
   }
 
   /** `prev` and `item` have the same meaning as in `transition`. */
@@ -94,8 +94,8 @@ export class Replacements {
   failingKeys(queue: number, afterMs: number): FailingKeys | null {
     const [from, to] = [itemKey(queue, Math.max(0, afterMs)), itemKey(queue + 1, 0)];
     let found: FailingKeys | null = null;
-    this.#failing.scanBackward(from, to, (_key, { id, error }) => {
-      found = { count: this.#failing.count(from, to), id, error };
+    this.#failing.scanBackward(from, to, (_key, { id }) => {
+      found = { count: this.#failing.count(from, to), id };
       return false;
     });
     return found;
