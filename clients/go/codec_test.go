@@ -30,6 +30,26 @@ func TestInvalidUTF8CausesOneWarning(t *testing.T) {
 	})
 }
 
+func TestDroppedLabelOfABatchCausesOneWarning(t *testing.T) {
+	atVirtualNode(t, "", func(n *virtualNode) {
+		// The warning precedes the request, so the push need not reach a node.
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		push := func(options ...PushOption) {
+			batch := []BatchItem[int]{{1, options}}
+			_, err := NewQueue[int](n.c, "q").PushBatch(ctx, batch, Labels(map[string]string{"tenant": "a"}))
+			wantEqual(t, "whether the push was cancelled", errors.Is(err, context.Canceled), true)
+		}
+		push()
+		push(Labels(map[string]string{"tenant": "b", "level": "low"}))
+		wantEqual(t, "the warnings about kept labels", n.logged("a label of its batch"), 0)
+		for range 2 {
+			push(Labels(map[string]string{"level": "low"}))
+		}
+		wantEqual(t, "the warnings", n.logged("a label of its batch"), 1)
+	})
+}
+
 func TestStructWithoutExportedFieldsCausesOneWarning(t *testing.T) {
 	type node struct {
 		sync.Mutex

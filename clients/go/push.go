@@ -192,7 +192,7 @@ func (q *Queue[T]) warnOfDroppedLabels(ctx context.Context, item, shared fields)
 	for name := range defaults {
 		if _, isKept := own[name]; hasOwn && !isKept {
 			q.c.warnOnce(ctx, "holdfast: an item does not get a label of its batch, because its own "+
-				"labels replace those of the batch; repeat the label in the item", "queue", q.name, "label", name)
+				"labels replace the batch's labels; repeat the label in the item", "queue", q.name, "label", name)
 		}
 	}
 }

@@ -79,7 +79,7 @@ export class QueuePushes<T> {
     this.#context.log.once(
       "dropped labels",
       `an item of queue ${this.#name} does not get the batch's label ${dropped}, ` +
-        "because its own labels replace those of the batch; repeat the label in the item",
+        "because its own labels replace the batch's labels; repeat the label in the item",
     );
   }
 
