@@ -56,7 +56,7 @@ export function queueMetrics(queues: readonly MeasuredQueue[], codec: FieldCodec
     ),
     gauge(
       "holdfast_queue_priority_waiting_seconds",
-      "The longest current wait of a ready or blocked item, by priority.",
+      "The longest current wait of a ready or blocked item, by priority. Tenants that their limits hold back are left out.",
       levels.map(({ level, labels }) => ({ labels, value: (level.waitingMs ?? 0) / 1_000 })),
     ),
     counter(

@@ -24,6 +24,7 @@ export {
 export { failedHoldProgress, failingProgress, failureIn, holdErrorIn } from "./failing-progress.js";
 export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
+export { errorSummary, STACK_MARKER, withoutStack } from "./item-errors.js";
 export { LIMITS } from "./limits.js";
 export { lockOfKey } from "./lock-keys.js";
 export { applyMask } from "./mask.js";
@@ -55,7 +56,7 @@ export {
 export { REMOVED_LINE, REMOVED_LINE_ADVICE } from "./pause-reasons.js";
 export { type PlainFrameOptions, takePlainFrames } from "./plain-frames.js";
 export { formatRanges } from "./ranges.js";
-export { isLongListing, isLongPage, readsOnly, SHORT_PAGE } from "./reads.js";
+export { isLongListing, isLongPage, isSearchedState, readsOnly, SHORT_PAGE } from "./reads.js";
 export { jumpText, restoreText } from "./restore-text.js";
 export {
   EARLIEST_SLOT_TIME_MS,

@@ -10,7 +10,13 @@ interface Listing {
   readonly group?: unknown;
   readonly tenant?: unknown;
   readonly orderBy?: unknown;
+  readonly state?: unknown;
+  readonly includeEmpty?: unknown;
 }
+
+/** The selections of queue items that have no index. */
+export const isSearchedState = (state: unknown): boolean =>
+  state === "ready" || state === "blocked" || state === "waiting" || state === "claimed";
 
 export const isLongPage = ({ limit }: Listing): boolean =>
   typeof limit !== "number" || limit > SHORT_PAGE;
@@ -24,6 +30,8 @@ export const isLongListing = (params: Listing): boolean =>
   params.group !== undefined ||
   params.tenant !== undefined ||
   params.orderBy === "wait" ||
+  params.includeEmpty === true ||
+  isSearchedState(params.state) ||
   isLongPage(params);
 
 /** Whether no branch of the transaction writes. */

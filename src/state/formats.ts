@@ -328,4 +328,6 @@ export const SINCE = {
 
   /** A push can have the dedupe mode `latest` (`work-queue/latest.ts`). */
   latestValues: 11,
+  /** A purge can select the waiting items (`work-queue/purge-waiting.ts`). */
+  purgeWaiting: 11,
 } as const;

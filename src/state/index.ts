@@ -96,4 +96,5 @@ export * from "./work-queue/read-items.js";
 export type { QueueSettings } from "./work-queue/settings.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./work-queue/step-codec.js";
 export { type TenantLimits, tenantSettingsOf } from "./work-queue/tenants/limits.js";
+export * from "./work-queue/tenants/part.js";
 export * from "./work-queue/tenants/read.js";

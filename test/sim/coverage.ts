@@ -100,6 +100,7 @@ export const RARE = {
   "a key was replaced": "a replacing push finds a waiting or dead item",
   "a running item lost its key": "a replacing push finds a claimed item",
   "a cancel interrupted an item": "the claimed item is deleted",
+  "a purge of waiting items needed another batch": "workers can claim between two batches",
   "a key reached its longest delay": "a push with the mode latest cannot postpone its item in full",
   "a successor inherited a failed run": "the key was pushed while its item was claimed",
   "an overdue level went first": "a more urgent item could have been claimed",

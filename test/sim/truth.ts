@@ -37,6 +37,7 @@ import { LockModel } from "./lock-model.js";
 import { raiseStateLimits } from "./ordinary-limits.js";
 import { OutputModel } from "./output-model.js";
 import { toSkip } from "./poison.js";
+import { isForPurges, PurgeModel } from "./purges/model.js";
 import { NAME as TENANTS_QUEUE } from "./queue-tenants/backlog.js";
 import { isForTenants, TenantModel } from "./queue-tenants/model.js";
 import { ClaimTimes } from "./rate-limited-items.js";
@@ -100,6 +101,7 @@ export class Truth implements MachineOutput, Conditions {
   readonly items: Items;
   readonly tenants: TenantModel;
   readonly latest: LatestModel;
+  readonly #purges: PurgeModel;
   readonly #turns: RetryTurns;
   readonly claimTimes: ClaimTimes;
   readonly #diagnosis: DiagnosisModel;
@@ -151,6 +153,7 @@ export class Truth implements MachineOutput, Conditions {
     this.items = new Items(fail);
     this.tenants = new TenantModel(fail);
     this.latest = new LatestModel(this.machine, fail);
+    this.#purges = new PurgeModel(this.machine, fail);
     this.#turns = new RetryTurns(this.machine, fail);
     this.claimTimes = new ClaimTimes(fail);
     this.#diagnosis = new DiagnosisModel(this.machine, fail);
@@ -240,6 +243,7 @@ export class Truth implements MachineOutput, Conditions {
     this.tenants.compare(clusterTimeMs, id => (queue && workQueues.item(queue, id)) !== undefined);
     this.tenants.entryOver(clusterTimeMs);
     this.latest.compare();
+    this.#purges.look();
 
     // Larger queues are checked less often, so that the cost of an entry stays constant.
     if (this.index % (1 + (workQueues.items.size >> 2)) !== 0) return;
@@ -285,6 +289,7 @@ export class Truth implements MachineOutput, Conditions {
     this.jobs.answered(command, result, again);
     if (isForTenants(command)) this.#answerTenants(command, result, again);
     else if (isForLatest(command)) this.latest.answered(command, result, again);
+    else if (isForPurges(command)) this.#purges.answered(command, result, again);
     else this.items.answered(this.machine, command, result, again);
     this.#turns.answered(result);
     this.claimTimes.answered(this.machine, command, result);

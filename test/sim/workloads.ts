@@ -32,6 +32,7 @@ import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
+import { purgedItems } from "./purges/program.js";
 import { queueKeys } from "./queue-tenants/keyed-program.js";
 import { queueTenants } from "./queue-tenants/program.js";
 import { rateLimitedWorkers } from "./rate-limited-workers.js";
@@ -127,6 +128,7 @@ const RARE = {
   queueTenants: { oneIn: 10, parts: times(3, "queue-tenants", queueTenants) },
   keyedQueue: { oneIn: 10, parts: times(3, "queue-keys", queueKeys) },
   latestValues: { oneIn: 12, parts: times(3, "latest-values", latestValues) },
+  purgedItems: { oneIn: 25, parts: times(2, "purged-items", purgedItems) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];
 

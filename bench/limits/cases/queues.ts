@@ -120,7 +120,13 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     ),
   ],
   "queue.inspect": [inState("items", "with workers", () => ({ ...QUEUE, workers: true }))],
-  "queue.list": [inState("names", "longest page", world => ({ ...page(world), workers: true }))],
+  "queue.list": [
+    inState("names", "longest page", world => ({
+      ...page(world),
+      workers: true,
+      includeEmpty: true,
+    })),
+  ],
   "queue.groups": [inState("items", "longest page", world => ({ ...QUEUE, ...page(world) }))],
   "queue.items": [
     inState("small", "most labels", world => ({ name: "labelled", ...page(world) }), {
@@ -129,6 +135,7 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
     inState("items", "rare group", () => ({ ...QUEUE, group: "none", limit: 1 })),
     inState("items", "longest page", world => ({ ...QUEUE, ...page(world) })),
     inState("items", "rare state", () => ({ ...QUEUE, state: "dead", limit: 1 })),
+    inState("items", "claimed items", w => ({ ...QUEUE, state: "claimed", ...page(w) }), claims),
   ],
   "queue.requeue": [
     inState("items", "most ids", world => ({
@@ -136,7 +143,10 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
       ids: times(world.scaled(LIMITS.itemsPerChange), n => n + 1),
     })),
   ],
-  "queue.purge": [inState("items", "most items", () => ({ ...QUEUE, state: "delayed" }))],
+  "queue.purge": [
+    inState("items", "most items", () => ({ ...QUEUE, state: "delayed" })),
+    inState("items", "rare group", () => ({ ...QUEUE, state: "waiting", group: "none" })),
+  ],
   "queue.find": [inState("items", "longest key", longestKey, withLongestKeys)],
   "queue.cancel": [inState("items", "longest key", longestKey, withLongestKeys)],
   "queue.dropkeys": [

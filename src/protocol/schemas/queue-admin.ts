@@ -19,6 +19,7 @@ import {
 } from "./fields.js";
 import { Group, ItemId, ItemState } from "./queue.js";
 import { TenantSettings } from "./queue-tenants.js";
+import { itemsRule, purgeRule } from "./rules.js";
 import { First, Last, SequenceName } from "./sequence.js";
 
 const settings = {
@@ -201,6 +202,11 @@ export const QueueListParams = record({
   after: Type.Optional(text("Start after this name. Used for pagination.")),
   limit: Type.Optional(Limit),
   workers: Type.Optional(WithWorkers),
+  includeEmpty: Type.Optional(
+    flag(
+      "Also list the empty queues that have workers, or have had items in the last hour. This requires a request to every node.",
+    ),
+  ),
   onlyVisible: Type.Optional(OnlyVisible),
   consistency: Type.Optional(Consistency),
 });
@@ -247,8 +253,7 @@ export const QueueGroupsResult = record({
   ),
   total: count("The number of matching groups, including those that are not listed."),
 });
-export const QueueItemsParams = record({
-  name: QueueName,
+const part = {
   group: Type.Optional(text("Only items that were pushed with this group.", 1)),
   tenant: Type.Optional(
     text(
@@ -256,12 +261,22 @@ export const QueueItemsParams = record({
       1,
     ),
   ),
+};
+const cursor = (description: string) =>
+  Type.String({ pattern: "^[0-9]{1,15}-[0-9]{1,16}$", description });
+export const QueueItemsParams = record({
+  name: QueueName,
+  ...part,
   state: Type.Optional(
-    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
-      description: "Only items in this state.",
+    Type.Union([...ItemState.anyOf, Type.Literal("waiting")], {
+      description: "Only items in this state. `waiting` selects the ready and the blocked items.",
     }),
   ),
+  newestFirst: Type.Optional(
+    flag("Start with the last push or, with the state `dead`, with the item that died last."),
+  ),
   afterId: Type.Optional(count("Start after this id. Used for pagination.")),
+  after: Type.Optional(cursor("The `next` of the previous page of the same listing.")),
   limit: Type.Optional(Limit),
   consistency: Type.Optional(Consistency),
 });
@@ -304,7 +319,12 @@ export const ListedItem = record({
 });
 export const QueueItemsResult = record({
   items: Type.Array(ListedItem),
-  more: flag("Whether more results are available."),
+  more: flag("Whether more results may be available."),
+  next: Type.Optional(
+    cursor(
+      "If present, pass it as `after` to get the next page. The search of one call is limited, so a page with `next` can be short or empty.",
+    ),
+  ),
 });
 
 const idsOf = (description: string) =>
@@ -324,16 +344,23 @@ export const QueuePurgeParams = record({
   name: QueueName,
   ids: Type.Optional(Ids),
   state: Type.Optional(
-    Type.Union([Type.Literal("dead"), Type.Literal("delayed")], {
-      description: "Delete only items that are in this state when the deletion is applied.",
+    Type.Union([Type.Literal("dead"), Type.Literal("delayed"), Type.Literal("waiting")], {
+      description:
+        "Delete only items that are in this state when the deletion is applied. `waiting` selects the ready and the blocked items, and is required for the next four parameters.",
     }),
   ),
+  includeDelayed: Type.Optional(flag("Also delete the delayed items, including retries.")),
+  ...part,
+  beforeId: Type.Optional(count("The `beforeId` of the previous result.", 1)),
   by: Type.Optional(text("Who is deleting the items, for the audit log.")),
   why: Type.Optional(remark("The reason, for the audit log.")),
 });
 export const QueuePurgeResult = record({
   purged: count("The number of items deleted."),
-  more: flag("Whether more matching items remain."),
+  more: flag("Whether more matching items may remain."),
+  beforeId: Type.Optional(
+    count("With the state `waiting` and `more`, the value that the next call must pass.", 1),
+  ),
 });
 export const QueueDropKeysParams = record({
   name: QueueName,
@@ -366,8 +393,9 @@ export const QUEUE_ADMIN_OPERATIONS = {
     errors: [],
   },
   "queue.items": {
-    description: "Lists items without claiming them, the oldest first.",
+    description: "Lists items without claiming them, by default the oldest first.",
     params: QueueItemsParams,
+    rule: itemsRule,
     result: QueueItemsResult,
     errors: [],
   },
@@ -378,8 +406,9 @@ export const QUEUE_ADMIN_OPERATIONS = {
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
   },
   "queue.purge": {
-    description: "Deletes items, regardless of their state.",
+    description: "Deletes items, by default in any state.",
     params: QueuePurgeParams,
+    rule: purgeRule,
     result: QueuePurgeResult,
     errors: ["NO_SUCH_ITEM", "STATE_FULL"],
   },

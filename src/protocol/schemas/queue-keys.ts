@@ -7,10 +7,16 @@ import * as Type from "typebox";
 import { Consistency, flag, QueueName, record, text } from "./fields.js";
 import { ItemId } from "./queue.js";
 import { ListedItem } from "./queue-admin.js";
+import { findItemRule } from "./rules.js";
 
 const keyed = { name: QueueName, dedupeKey: text("The dedupe key that the item holds.", 1) };
 
-export const QueueFindParams = record({ ...keyed, consistency: Type.Optional(Consistency) });
+export const QueueFindParams = record({
+  name: QueueName,
+  dedupeKey: Type.Optional(keyed.dedupeKey),
+  id: Type.Optional(ItemId),
+  consistency: Type.Optional(Consistency),
+});
 export const QueueFindResult = record({ item: Type.Optional(ListedItem) });
 
 export const QueueCancelParams = record({
@@ -35,8 +41,9 @@ export const QueueCancelResult = record({
 
 export const QUEUE_KEY_OPERATIONS = {
   "queue.find": {
-    description: "Returns the item that holds a dedupe key, if there is such an item.",
+    description: "Returns the item with an ID or a dedupe key, if there is such an item.",
     params: QueueFindParams,
+    rule: findItemRule,
     result: QueueFindResult,
     errors: [],
   },

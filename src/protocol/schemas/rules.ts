@@ -200,6 +200,26 @@ export const pushRule: Rule = params => {
   return null;
 };
 
+export const itemsRule: Rule = ({ afterId, after, newestFirst }) =>
+  afterId !== undefined && (after !== undefined || newestFirst === true)
+    ? invalid("afterId", "afterId cannot be combined with after or newestFirst; use after")
+    : null;
+
+export const findItemRule: Rule = ({ id, dedupeKey }) =>
+  (id === undefined) === (dedupeKey === undefined)
+    ? invalid("dedupeKey", "give either dedupeKey or id")
+    : null;
+
+/** The other selections would ignore these parameters, and delete more than the caller meant. */
+export const purgeRule: Rule = params => {
+  const name = ["includeDelayed", "group", "tenant", "beforeId"].find(
+    one => params[one] !== undefined,
+  );
+  return name === undefined || params.state === "waiting"
+    ? null
+    : invalid(name, `${name} requires the state "waiting"`);
+};
+
 export const putRule: Rule = params => expiring(params) ?? putProblem(params, "");
 export const optionalSpanRule: Rule = params => spanProblem(params, "");
 export const spanRule: Rule = params => someSpanProblem(params, "");

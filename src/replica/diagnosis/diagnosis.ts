@@ -14,6 +14,7 @@ import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { RejectedLogins } from "../features/access/rejected-logins.js";
 import type { FailureSeries } from "../features/activity/failure-series.js";
+import type { Minutes } from "../features/activity/minutes.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
@@ -96,7 +97,7 @@ interface DiagnosisCore {
   readonly fleet: FleetLoad;
   readonly workerRecords: WorkerRecords;
   readonly tenantHints: TenantHints;
-  readonly activity: { readonly failures: FailureSeries };
+  readonly activity: { readonly failures: FailureSeries; readonly queues: Minutes };
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly gate: { run(action: () => void): void };
   readonly limits: { readonly electionTimeoutMs: number };
@@ -401,6 +402,7 @@ export class Diagnosis {
       observations: this.#last?.observations,
       sets: this.#last?.sets,
       failingQueues: this.#core.workerRecords.failingQueues(),
+      activeQueues: this.#core.activity.queues.names(moment.wallMs),
       waiting: [...answers.reports.values()].flatMap(({ workers }) => workers),
     });
     this.#continue(steps, answers, moment);

@@ -21,6 +21,7 @@ import {
   type WorkQueueView,
 } from "../../state/index.js";
 import { MAX_SILENT, type SilentLease } from "../features/leases/last-keepalives.js";
+import { emptyQueues } from "../features/queues/empty-queues.js";
 import { byUrgency, type Finding, type Moment, needsPerson } from "./findings/finding.js";
 import { examineJob } from "./jobs/examine-job.js";
 import type { Observation, Observations } from "./jobs/job-observation.js";
@@ -107,6 +108,8 @@ export interface SurveyInput {
   readonly waiting: readonly WaitingWorker[];
   /** The queues in which a worker may be at fault. */
   readonly failingQueues?: Iterable<string>;
+  /** The queues that have had items in the last hour. */
+  readonly activeQueues?: readonly string[];
   /** The observations of the previous survey, if there was one. */
   readonly observations?: Observations | undefined;
   readonly sets?: readonly ExaminedSet[] | undefined;
@@ -364,12 +367,14 @@ function* failingWorkers({ machine, moment, failingQueues = [] }: SurveyInput, a
   }
 }
 
-function* queues({ machine, moment }: SurveyInput, all: Collected) {
+function* queues({ machine, moment, activeQueues = [] }: SurveyInput, all: Collected) {
+  const empty = new Set(emptyQueues(machine().state, all.workers, activeQueues));
+  for (const name of empty) all.others.push({ kind: "queue", name });
   let after = "";
   for (let seen = 0; seen < MAX_OTHERS; seen += OTHERS_A_STEP) {
     const { queues: found, more } = listWorkQueues(machine().state, "", after, OTHERS_A_STEP);
     for (const queue of found) {
-      all.others.push({ kind: "queue", name: queue.name });
+      if (!empty.has(queue.name)) all.others.push({ kind: "queue", name: queue.name });
       const claims = all.claims.get(queue.name);
       for (const one of yield* findingsOfQueue(machine, moment, queue, claims)) all.add(one);
     }

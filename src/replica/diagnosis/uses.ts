@@ -19,7 +19,7 @@ import {
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../features/leases/lease-clock.js";
 import type { Moment, Sees } from "./findings/finding.js";
-import { ownerText, shownText, waitersText } from "./findings/words.js";
+import { ownerText, shownError, shownText, waitersText } from "./findings/words.js";
 import { isElection, waitOf } from "./locks/lock-findings.js";
 import { levelsText } from "./queues/priority-texts.js";
 import type { Workers } from "./survey.js";
@@ -180,6 +180,6 @@ function retryText(state: ReadonlyState, moment: Moment, { name, counts }: WorkQ
   const item = items.find(one => one.attempt > 0 && stateOf(one) === "delayed");
   if (item === undefined) return "";
   const due = formatDuration(Math.max(0, item.dueMs - moment.nowMs));
-  const error = item.error === "" ? "" : `: ${shownText(moment.bytes, item.error)}`;
+  const error = item.error === "" ? "" : `: ${shownError(moment.bytes, item.error)}`;
   return ` Item ${item.id} failed ${plural(item.attempt, "time")} and is retried in ${due}${error}.`;
 }

@@ -11,6 +11,8 @@ export interface DeadItems {
   readonly last: QueueItem;
 }
 
+type Death = Pick<QueueItem, "id" | "sinceMs">;
+
 /** Sorts after every encoded number. */
 export const END = "\xff";
 
@@ -18,7 +20,7 @@ const kindPrefix = (queue: number, blocks: boolean): string =>
   eightBytes(queue) + (blocks ? "b" : "d");
 
 /** Unlike `+`, `join` returns a flat string, which does not keep its parts in memory. */
-export const keyOf = (prefix: string, { sinceMs, id }: QueueItem): string =>
+export const keyOf = (prefix: string, { sinceMs, id }: Death): string =>
   [prefix, eightBytes(sinceMs), eightBytes(id)].join("");
 
 export class DeathOrder {
@@ -42,6 +44,28 @@ export class DeathOrder {
   countAfter(queue: number, ms: number): number {
     const prefix = kindPrefix(queue, false);
     return this.#byKind.count(prefix + eightBytes(Math.max(0, ms + 1)), prefix + END);
+  }
+
+  /** Visits the items that died before `before`, the latest first, until `visit` returns false. */
+  scanBackward(queue: number, before: Death | null, visit: (item: QueueItem) => boolean): void {
+    const [blocking, others] = [kindPrefix(queue, true), kindPrefix(queue, false)];
+    const endOf = (prefix: string, end: Death | null): string =>
+      end === null ? prefix + END : keyOf(prefix, end);
+    const blockerBefore = (end: Death | null): QueueItem | undefined =>
+      outermost(this.#byKind, "scanBackward", blocking, endOf(blocking, end));
+
+    let blocker = blockerBefore(before);
+    let continues = true;
+    const visitBlockersAfter = (key: string): boolean => {
+      for (; continues && blocker && keyOf(others, blocker) > key; blocker = blockerBefore(blocker))
+        continues = visit(blocker);
+      return continues;
+    };
+    this.#byKind.scanBackward(others, endOf(others, before), (key, item) => {
+      continues = visitBlockersAfter(key) && visit(item);
+      return continues;
+    });
+    visitBlockersAfter("");
   }
 
   /** Summarizes either the dead items that block their groups, or all other dead items. */

@@ -35,6 +35,7 @@ import { applyQueueConfigure } from "./configure.js";
 import { applyQueueDropKeys, dropKeysWork } from "./drop-keys.js";
 import { MAX_CHANGES } from "./due.js";
 import type { ItemState } from "./item.js";
+import { applyQueuePurgeWaiting, purgeWaitingWork } from "./purge-waiting.js";
 import {
   applyQueueAck,
   applyQueueCancel,
@@ -66,6 +67,16 @@ const purge = struct({
   onlyDead: either(1, false, true),
   onlyDelayed: optionSince(SINCE.purgeDelayed, 2),
   ids,
+});
+
+const purgeWaiting = struct({
+  name: byteString,
+  flags,
+  includeDelayed: option(1),
+  group: flagged(2, byteString),
+  tenant: flagged(4, byteString),
+  ids,
+  beforeId: count,
 });
 
 export const QUEUE = {
@@ -180,6 +191,19 @@ export const QUEUE = {
     permission: onName(NEED.write),
     work: selectionWork,
   }),
+  /**
+   * Deletes the ready and blocked items among `ids`. Without `ids`, deletes one batch of them below
+   * `beforeId`, which is 0 for the first batch.
+   */
+  "queue.purgeWaiting": command(56, SINCE.purgeWaiting, purgeWaiting, {
+    dedupReserve: false,
+    imposesDeadline: false,
+    // The count reveals as much about a group or a tenant as a listing.
+    permission: ({ name, group, tenant }, permissions) =>
+      permissions.name(NEED.write, name) ??
+      ((group ?? tenant) === undefined ? null : permissions.name(NEED.read, name)),
+    work: purgeWaitingWork,
+  }),
   /** Deletes the item that holds the dedupe key. A claimed item needs `includeRunning`. */
   "queue.cancel": command(
     55,
@@ -251,6 +275,8 @@ export const QUEUE_RESULTS = {
   queueConfigured: { settings: settingsView },
   /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
+  /** Unless `beforeId` is 0, the command should be sent again with that value. */
+  waitingPurged: { count: shape.count, beforeId: shape.count },
   /** If `more` is true, keys remain and the command should be sent again. */
   keysDropped: { count: shape.count, more: shape.flag },
 } satisfies ResultTable;
@@ -268,6 +294,7 @@ export const APPLY_QUEUE: Applied<typeof QUEUE> = {
   "queue.configure": applyQueueConfigure,
   "queue.requeue": applyQueueRequeue,
   "queue.purge": applyQueuePurge,
+  "queue.purgeWaiting": applyQueuePurgeWaiting,
   "queue.cancel": applyQueueCancel,
   "queue.dropKeys": applyQueueDropKeys,
 };

@@ -212,3 +212,14 @@ export function itemKey(queue: number, id: number): string {
 /** Returns the value of a label, or "" if there is no such label. */
 export const labelOf = (labels: Labels | null | undefined, label: string): string =>
   labels && Object.hasOwn(labels, label) ? (labels[label] as string) : "";
+
+/** Limits a listing or a purge to one group or tenant. */
+export interface ItemPart {
+  readonly group?: string | undefined;
+  /** Matches the label, so that items from before tenants were turned on are found too. */
+  readonly tenant?: { readonly label: string; readonly name: string } | undefined;
+}
+
+export const isInPart = (item: QueueItem, { group, tenant }: ItemPart): boolean =>
+  (group === undefined || item.group === group) &&
+  (tenant === undefined || labelOf(item.labels, tenant.label) === tenant.name);

@@ -157,14 +157,34 @@ function oldestMs({ workQueues }: ReadonlyState, queue: WorkQueue): number | nul
   return workQueues.item(queue, id)?.pushedMs ?? null;
 }
 
-export function listWorkQueues(state: ObservedState, ...page: Page): WorkQueueList {
-  const { found, more } = pageByName(
-    state.workQueues.records,
-    page,
-    state.limits.maxRangeBytes,
-    QUEUE_BYTES,
-  );
-  return { queues: found.map(({ name }) => viewWorkQueue(state, name)), more };
+export const listWorkQueues = (state: ObservedState, ...page: Page): WorkQueueList =>
+  listWorkQueuesWith(state, [], page);
+
+/** Also lists the `empty` queues, which must be sorted and absent from the state. */
+export function listWorkQueuesWith(
+  state: ObservedState,
+  empty: readonly string[],
+  page: Page,
+): WorkQueueList {
+  const scan = (from: string, _to: unknown, visit: (key: string, name: string) => boolean) => {
+    const rest = empty.values();
+    let next = rest.next().value;
+    let continues = true;
+    const visitEmptyBefore = (end: string | null): boolean => {
+      for (; continues && next !== undefined && (end === null || next < end); ) {
+        if (next >= from) continues = visit(next, next);
+        next = rest.next().value;
+      }
+      return continues;
+    };
+    state.workQueues.records.scan(from, null, name => {
+      continues = visitEmptyBefore(name) && visit(name, name);
+      return continues;
+    });
+    visitEmptyBefore(null);
+  };
+  const { found, more } = pageByName({ scan }, page, state.limits.maxRangeBytes, QUEUE_BYTES);
+  return { queues: found.map(name => viewWorkQueue(state, name)), more };
 }
 
 /** A claim on an item, with the queue's name, the item's id and the claim's token. */

@@ -54,6 +54,17 @@ export class IdQueue {
     return this.#ids[this.#gone + offset];
   }
 
+  /** Returns the last item that exists, and drops the stale ids behind it. */
+  last(itemOf: (id: number) => QueueItem | undefined): QueueItem | undefined {
+    while (this.#ids.length > this.#gone) {
+      const item = itemOf(this.#ids.at(-1) as number);
+      if (item !== undefined) return item;
+      this.#ids.pop();
+      this.#stale--;
+    }
+    return undefined;
+  }
+
   /** Includes the stale ids. */
   ids(): number[] {
     return this.#ids.slice(this.#gone);

@@ -234,6 +234,18 @@ export class WorkQueues {
     else this[only].scan(from, to, key => visit(this.items.get(key) as QueueItem));
   }
 
+  /** Like `scanItems`, from the id below `beforeId` downwards. With 0, it starts at the last item. */
+  scanItemsBackward(
+    { number }: WorkQueue,
+    only: "delayed" | null,
+    beforeId: number,
+    visit: (item: QueueItem) => boolean,
+  ): void {
+    const [from, to] = [itemKey(number, 0), itemKey(number, beforeId || this.counter + 1)];
+    if (only === null) this.items.scanBackward(from, to, (_key, item) => visit(item));
+    else this[only].scanBackward(from, to, key => visit(this.items.get(key) as QueueItem));
+  }
+
   claimed(token: number): QueueItem | undefined {
     return this.#claims.get(token);
   }

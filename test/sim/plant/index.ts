@@ -19,6 +19,7 @@ import { MEMORY } from "./memory.js";
 import { OVERLOAD } from "./overload.js";
 import { PARTITION_BUGS } from "./partitions.js";
 import { PROGRESS } from "./progress.js";
+import { PURGE_BUGS } from "./purges.js";
 import { QUEUE_KEY_BUGS } from "./queue-keys.js";
 import { QUEUE_TENANT_BUGS } from "./queue-tenants.js";
 import { QUEUES } from "./queues.js";
@@ -49,6 +50,7 @@ export const BUGS: readonly Bug[] = [
   ...QUEUE_TENANT_BUGS,
   ...QUEUE_KEY_BUGS,
   ...LATEST_BUGS,
+  ...PURGE_BUGS,
   ...JOB_BUGS,
   ...JOB_OUTPUT_BUGS,
   ...JOB_REPORT_BUGS,

@@ -27,6 +27,7 @@ const NAMES = [
   "tenants: a claim does not advance the turn",
   "keys: a replacement is dropped while the earlier item runs",
   "latest: a push sends its key to the end of the queue",
+  "purge: a group is deleted by id",
   "priorities: the highest level always goes first",
   "silence: a client stops probing after one response",
   "progress: a write that only keeps its order counts as heavy",

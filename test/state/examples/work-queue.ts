@@ -117,6 +117,21 @@ export function queueCommands(of: Subjects): Recipes<Kind> {
         return { kind: "queue.purge", name, ids: of.items(name), onlyDead: dice.in(2) };
       },
     ],
+    "queue.purgeWaiting": [
+      1,
+      () => {
+        const name = of.name();
+        return {
+          kind: "queue.purgeWaiting",
+          name,
+          ids: dice.in(2) ? of.items(name) : [],
+          beforeId: dice.one(0, 0, 30),
+          ...dice.maybe(2, () => ({ includeDelayed: true })),
+          ...dice.maybe(4, () => ({ group: dice.one("g", "h") })),
+          ...dice.maybe(4, () => ({ tenant: dice.one("a", "b") })),
+        };
+      },
+    ],
     "sequence.next": [
       2,
       () => ({
@@ -193,6 +208,9 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   ],
   "queue.requeue": [[{ kind: "queue.requeue", name: "q", ids: [] }, "write"]],
   "queue.purge": [[{ kind: "queue.purge", name: "q", ids: [], onlyDead: true }, "write"]],
+  "queue.purgeWaiting": [
+    [{ kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0 }, "write"],
+  ],
   "sequence.next": [
     [{ kind: "sequence.next", name: "s", count: 1 }, "append write"],
     [{ kind: "sequence.next", name: "s", count: 1, key: "k" }, "append write"],

@@ -1,5 +1,11 @@
 /** Formats the counts, names and shell commands in findings. */
-import { COMMAND_FAMILIES, formatDuration, plural, shellWord } from "holdfast-protocol";
+import {
+  COMMAND_FAMILIES,
+  errorSummary,
+  formatDuration,
+  plural,
+  shellWord,
+} from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
 
 /** Returns `1 item has been waiting` or `2 items have been waiting`. */
@@ -29,6 +35,10 @@ export function shownText(bytes: Bytes, text: string, maxBytes = MAX_SHOWN): str
   const short = text.length <= maxBytes ? text : `${text.slice(0, end)}...`;
   return bytes.utf8Decode(short) === null ? short.replace(BEYOND_ASCII, "?") : short;
 }
+
+/** Like `shownText`, for the error of a queue item. */
+export const shownError = (bytes: Bytes, error: string): string =>
+  shownText(bytes, errorSummary(error));
 
 /** Like `shownText`, but also keeps the end of a long note, where programs print their error. */
 export function shownNote(bytes: Bytes, note: string): string {

@@ -2,7 +2,7 @@
 import { plural } from "holdfast-protocol";
 import { failingKeysOf, type ObservedState, type WorkQueueView } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
-import { shownText } from "../findings/words.js";
+import { shownError } from "../findings/words.js";
 import { RECENT_DEATH_MS } from "./times.js";
 
 export function failingKeys(
@@ -15,7 +15,7 @@ export function failingKeys(
 
   const { count, id, error } = keys;
   const last =
-    error === "" ? "" : ` The last error of such a key was "${shownText(moment.bytes, error)}".`;
+    error === "" ? "" : ` The last error of such a key was "${shownError(moment.bytes, error)}".`;
   return {
     kind: "queue",
     name,

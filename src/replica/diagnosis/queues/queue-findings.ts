@@ -14,7 +14,7 @@ import {
   type WorkQueueView,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
-import { groupsText, shownText, waiting } from "../findings/words.js";
+import { groupsText, shownError, shownText, waiting } from "../findings/words.js";
 import { ofTenant, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
 import { BRIEF_MS, RECENT_DEATH_MS } from "./times.js";
@@ -27,7 +27,7 @@ const lacksError = ({ error, crashes }: QueueItem): boolean => error === "" || c
 
 /** Completes a sentence about an item's failure. */
 function reasonText({ bytes }: Moment, { error, crashes }: QueueItem): string {
-  const shown = error === "" ? "" : `: ${shownText(bytes, error)}`;
+  const shown = error === "" ? "" : `: ${shownError(bytes, error)}`;
   if (crashes === 0) return `${shown}.`;
   const attempts = crashes === 1 ? "the last attempt" : `each of the last ${crashes} attempts`;
   const earlier = shown && ` An earlier attempt reported${shown}.`;

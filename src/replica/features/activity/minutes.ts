@@ -97,6 +97,14 @@ export class Minutes {
     return found;
   }
 
+  /** Returns the names that have had an event in the hour up to `wallMs`. */
+  names(wallMs: number): string[] {
+    const first = minuteOf(wallMs) - MINUTES_KEPT + 1;
+    return [...this.#series]
+      .filter(([, { buckets }]) => (buckets.at(-1)?.minute ?? 0) >= first)
+      .map(([name]) => name);
+  }
+
   #admit(name: string, hasLevel: boolean): Series | null {
     if (this.#series.size >= (hasLevel ? MAX_NAMES : MAX_CALM_NAMES)) {
       this.#wasFull = true;

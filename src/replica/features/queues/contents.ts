@@ -1,16 +1,18 @@
 /** Lists the items and the groups of a work queue. */
-import type { ResultOf } from "holdfast-protocol";
+import { isSearchedState, type ParamsOf, type ResultOf, withoutStack } from "holdfast-protocol";
 import {
   findItem,
   type GroupView,
   type IssuedNumbers,
   type ItemState,
+  itemById,
   listGroups,
-  listQueueItems,
+  NO_TENANT_LABEL,
+  partOf,
   priorityOf,
   type QueueItem,
-  type QueueItemList,
   type Refusal,
+  runToEnd,
   searchItems,
   stateOf,
   viewGroup,
@@ -18,63 +20,56 @@ import {
 } from "../../../state/index.js";
 import { type Handler, type PendingCall, readInSteps, reading } from "../../kernel/calls/call.js";
 import type { ReplicaCore } from "../../kernel/core.js";
+import { given } from "../../kernel/results/given.js";
 
 const DEFAULT_ITEMS = 1_000;
+/** One call with a cursor examines at most 40,000 items. */
+const MAX_STEPS = 10;
 const DEFAULT_GROUPS = 100;
 
 type Item = ResultOf<"queue.items">["items"][number];
 type Group = ResultOf<"queue.groups">["groups"][number];
 
+/**
+ * Clients of release 0.10.0 stop at an empty page, so a call that they can make searches until its
+ * page is full. Other calls get a cursor.
+ */
+const usesCursor = ({ state, newestFirst, after }: ParamsOf<"queue.items">): boolean =>
+  isSearchedState(state) || newestFirst === true || after !== undefined;
+
 export const items: Handler<"queue.items"> = (call, params) => {
-  if ((params.group ?? params.tenant) === undefined) itemsOfQueue(call, params);
-  else readInSteps(call, filteredItems(call));
+  const isSearch = (params.group ?? params.tenant) !== undefined || isSearchedState(params.state);
+  if (isSearch) readInSteps(call, pageOfItems(call));
+  else indexedItems(call, params);
 };
 
-const itemsOfQueue = reading<"queue.items">(
-  ({ core }, { name, afterId = 0, limit = DEFAULT_ITEMS, state }) => {
-    const found = listQueueItems(core.machine.state, name, afterId, limit, state);
-    return pageView(core, name, found);
-  },
-);
+const indexedItems = reading<"queue.items">(call => runToEnd(pageOfItems(call)));
 
-function* filteredItems({
+function* pageOfItems({
   core,
   params,
 }: PendingCall<"queue.items">): Generator<void, ResultOf<"queue.items"> | Refusal, undefined> {
-  const { name, group, state: only, afterId = 0, limit = DEFAULT_ITEMS } = params;
+  const { name, state: only, newestFirst = false, limit = DEFAULT_ITEMS, after } = params;
   const { state } = core.machine;
-  const label = state.workQueues.get(name)?.tenantConfig?.label ?? "";
-  // An empty list would suggest that the tenant has no items, although labelled items may exist.
-  if (params.tenant !== undefined && label === "") return NO_TENANT_LABEL;
-  const tenant = params.tenant === undefined ? undefined : { label, name: params.tenant };
-  return pageView(
-    core,
-    name,
-    yield* searchItems(state, { name, group, tenant, only, afterId, limit }),
-  );
+  const part = partOf(state, params);
+  if (part === null) return NO_TENANT_LABEL;
+
+  const [afterMs = 0, afterId = params.afterId ?? 0] = after?.split("-").map(Number) ?? [];
+  const hasCursor = usesCursor(params);
+  const maxSteps = hasCursor ? MAX_STEPS : Number.POSITIVE_INFINITY;
+  const query = { name, ...part, only, newestFirst, afterId, afterMs, limit, maxSteps };
+  const { items, more, next } = yield* searchItems(state, query);
+  const cursor = hasCursor && next !== undefined ? { next: `${next.sinceMs}-${next.id}` } : {};
+  return { items: items.map(itemViewer(core, name)), more, ...cursor };
 }
 
-const NO_TENANT_LABEL: Refusal = {
-  kind: "refused",
-  code: "INVALID_PARAMETER",
-  details: {
-    parameter: "tenant",
-    problem: "the queue has no tenants; turn them on first by naming their label",
-  },
-};
-
-export const find = reading<"queue.find">(({ core }, { name, dedupeKey }) => {
-  const item = findItem(core.machine.state, name, dedupeKey);
-  return item === undefined ? {} : { item: { ...itemViewer(core, name)(item), dedupeKey } };
-});
-
-const pageView = (
-  core: ReplicaCore,
-  name: string,
-  { items, more }: QueueItemList,
-): ResultOf<"queue.items"> => ({
-  items: items.map(itemViewer(core, name)),
-  more,
+export const find = reading<"queue.find">(({ core }, { name, id = 0, dedupeKey }) => {
+  const { state } = core.machine;
+  const item =
+    dedupeKey === undefined ? itemById(state, name, id) : findItem(state, name, dedupeKey);
+  return item === undefined
+    ? {}
+    : { item: { ...itemViewer(core, name)(item), ...given({ dedupeKey }) } };
 });
 
 /** Adds the fields that depend on the item's queue. */
@@ -151,7 +146,8 @@ const GROUP_STATES: Readonly<Record<ItemState, Group["state"]>> = {
 };
 
 function groupView(core: ReplicaCore, view: GroupView): Group {
-  const { name: group, head, backlog, sinceMs, error } = view;
+  const { name: group, head, backlog, sinceMs } = view;
+  const error = withoutStack(view.error);
   const state = head === undefined ? "idle" : GROUP_STATES[stateOf(head)];
   const dead = view.dead?.count ?? 0;
   const summary = { group, state, backlog, dead, ...(error === "" ? {} : { error }) };

@@ -11,6 +11,7 @@ import {
   type HoldDeadline,
   lagSinceMs,
   listWorkQueues,
+  listWorkQueuesWith,
   muteOf,
   NEED,
   type PushedItem,
@@ -46,6 +47,7 @@ import { notRenewed } from "../leases/operations.js";
 import { DeadlineTiming } from "../waits/deadline-timing.js";
 import { claimItems } from "./claim.js";
 import { find, groups, items } from "./contents.js";
+import { emptyQueues } from "./empty-queues.js";
 import { recentWorkers } from "./recent-workers.js";
 import { configureTenants, limitTenant, tenants } from "./tenants.js";
 
@@ -177,14 +179,20 @@ export const requeue = writing<"queue.requeue">(
 );
 
 export const purge = writing<"queue.purge">(
-  ({ name, ids = [], state }) => ({
-    kind: "queue.purge",
-    name,
-    ids,
-    onlyDead: state === "dead",
-    ...(state === "delayed" ? { onlyDelayed: true } : {}),
-  }),
-  result => (result.kind === "itemsChanged" ? { purged: result.count, more: result.more } : null),
+  ({ name, ids = [], state, includeDelayed, group, tenant, beforeId = 0 }) => {
+    if (state === "waiting") {
+      const options = given({ includeDelayed: includeDelayed || undefined, group, tenant });
+      return { kind: "queue.purgeWaiting", name, ids, beforeId, ...options };
+    }
+    const delayed = state === "delayed" ? { onlyDelayed: true } : {};
+    return { kind: "queue.purge", name, ids, onlyDead: state === "dead", ...delayed };
+  },
+  result => {
+    if (result.kind === "itemsChanged") return { purged: result.count, more: result.more };
+    if (result.kind !== "waitingPurged") return null;
+    const { count: purged, beforeId } = result;
+    return beforeId === 0 ? { purged, more: false } : { purged, more: true, beforeId };
+  },
 );
 
 const cancel = writing<"queue.cancel">(
@@ -227,27 +235,34 @@ export const inspect: Handler<"queue.inspect"> = (call, params) =>
     withState(call, params, read);
   });
 
+const emptyQueuesOf = (core: ReplicaCore, workers?: WorkersByQueue | null): string[] =>
+  emptyQueues(core.machine.state, workers, core.activity.queues.names(core.wall.nowMs()));
+
 export const list: Handler<"queue.list"> = (call, params) =>
-  withWorkers(call, params, workers => {
-    const { core } = call;
-    const { prefix = "", after = "" } = params;
-    const limit = Math.min(params.limit ?? DEFAULT_SHOWN, MAX_LISTED_QUEUES);
-    const read = (): void => {
-      const page = pageFor(call, { after, limit }, place => {
-        const { queues, more } = listWorkQueues(
-          core.machine.state,
-          prefix,
-          place.after,
-          place.limit,
-        );
-        return { items: queues, more };
-      });
-      const { items: queues, ...place } = page;
-      const shown = queues.map(queue => viewOf(core, queue, workers));
-      call.succeed({ queues: shown, ...place, ...core.diagnosis.lastKnown() });
-    };
-    withState(call, params, read, isLongListing(params));
-  });
+  withWorkers(
+    call,
+    { workers: params.workers === true || params.includeEmpty === true },
+    workers => {
+      const { core } = call;
+      const { prefix = "", after = "" } = params;
+      const limit = Math.min(params.limit ?? DEFAULT_SHOWN, MAX_LISTED_QUEUES);
+      const read = (): void => {
+        const empty = params.includeEmpty === true ? emptyQueuesOf(core, workers) : [];
+        const page = pageFor(call, { after, limit }, place => {
+          const { queues, more } = listWorkQueuesWith(core.machine.state, empty, [
+            prefix,
+            place.after,
+            place.limit,
+          ]);
+          return { items: queues, more };
+        });
+        const { items: queues, ...place } = page;
+        const shown = queues.map(queue => viewOf(core, queue, params.workers ? workers : null));
+        call.succeed({ queues: shown, ...place, ...core.diagnosis.lastKnown() });
+      };
+      withState(call, params, read, isLongListing(params));
+    },
+  );
 
 function viewOf(
   core: ReplicaCore,
@@ -301,7 +316,10 @@ function recentView(core: ReplicaCore, name: string) {
   return shown.length === 0 ? {} : { recentWorkers: shown };
 }
 
-/** The number of queues that get their own metrics. The first queues in name order are chosen. */
+/**
+ * The number of queues that get their own metrics. The first queues in name order are chosen. Empty
+ * queues get only the remaining places, so that they never hide a backlog.
+ */
 const MEASURED_QUEUES = 100;
 
 /** The findings that explain why items wait. */
@@ -319,7 +337,11 @@ export function queueMetrics(core: ReplicaCore): readonly MeasuredQueue[] {
   const isWaitAccepted = (name: string): boolean =>
     (expectationOf(state, "queue", name)?.waitMs ?? 0) > 0 ||
     WAIT_CODES.some(code => muteOf(state, { subject: "queue", name, code }, wallMs) !== undefined);
-  return listWorkQueues(state, "", "", MEASURED_QUEUES).queues.map(queue => ({
+  const { queues } = listWorkQueues(state, "", "", MEASURED_QUEUES);
+  const empty = emptyQueuesOf(core, core.diagnosis.last?.workers)
+    .slice(0, MEASURED_QUEUES - queues.length)
+    .map(name => viewWorkQueue(state, name));
+  return [...queues, ...empty].map(queue => ({
     // Alerts use this wait, so a low backlog that advances must not raise it.
     ...viewOf(core, { ...queue, waitingSinceMs: lagSinceMs(state, queue.name) }),
     isWaitAccepted: isWaitAccepted(queue.name),

@@ -3,6 +3,7 @@
  * node derives the records from the entries that it applies, so nothing is replicated. A node that
  * has missed entries knows less, and then suspects no worker.
  */
+import { errorSummary } from "holdfast-protocol";
 import type { AttemptEnd, StateMachine } from "../../../state/index.js";
 import { type Claim, PeerRanking } from "./peer-ranking.js";
 import { RecentCounts } from "./recent-counts.js";
@@ -166,7 +167,7 @@ export class WorkerRecords {
     }
     const series = noteFailure(worker, attempt, at, nowMs);
     // A stack trace would bury the rest of a finding or a table.
-    worker.lastError = error.split("\n", 1)[0] ?? "";
+    worker.lastError = errorSummary(error).split("\n", 1)[0] ?? "";
     if (outcome === "failed") this.#rememberItem(id, { worker, series, at });
   }
 

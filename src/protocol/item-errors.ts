@@ -1,0 +1,19 @@
+/**
+ * The format of an item's error if its worker stores details. A summary with the error's type and
+ * causes is followed by the marker, and then by stack frames. All clients write this marker.
+ */
+import { maskSecrets } from "./secrets.js";
+
+export const STACK_MARKER = "\n--- stack ---\n";
+
+/** Returns an error without the marker unchanged, even if it has several lines. */
+export const withoutStack = (error: string): string => error.split(STACK_MARKER, 1)[0] ?? "";
+
+/**
+ * Returns the error for readers who may not read items. The details of an error lose their frames,
+ * and the secrets that its causes may contain.
+ */
+export function errorSummary(error: string): string {
+  const summary = withoutStack(error);
+  return summary === error ? error : maskSecrets(summary);
+}
