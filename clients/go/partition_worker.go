@@ -42,7 +42,7 @@ func (s *Partitions) Work(
 	if w.concurrency != 0 || w.drain != 0 || w.untilEmpty || w.grace < 0 {
 		return invalid("partitions accept only WorkerTTL, OnError and a Grace that is not negative")
 	}
-	w.warnOfIgnored(ctx, "Partitions.Work", "Concurrency", "Drain", "MaxPause")
+	w.warnOfIgnored(ctx, "Partitions.Work", "Concurrency", "Drain", "MaxPause", "ErrorDetails")
 	if err := w.enter(); err != nil {
 		return err
 	}

@@ -165,6 +165,8 @@ type Item[T any] struct {
 	Age time.Duration
 	// LastError is the error that the previous attempt reported.
 	LastError string
+
+	errorDetails bool
 }
 
 // Ack reports that the item is done, and deletes it. Any steps are executed atomically with the
@@ -266,6 +268,13 @@ func (it *Item[T]) failure(cause error) fields {
 	}
 	if cause != nil {
 		params["error"] = remark(cause.Error())
+	}
+	if cause != nil && it.errorDetails {
+		// A cause that is a nil pointer can panic, and the message alone is then stored.
+		_ = protect(func() error {
+			params["error"] = remark(errorDetails(cause))
+			return nil
+		})
 	}
 	return params
 }

@@ -89,7 +89,8 @@ func (q *Queue[T]) Groups(ctx context.Context, o GroupsOptions) ([]QueueGroup, i
 	return groups, result.Total, nil
 }
 
-// Items yields the selected items, oldest first, without claiming them. It stops after an error.
+// Items yields the selected items without claiming them, by default oldest first. It stops after an
+// error.
 func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem, error] {
 	return func(yield func(StoredItem, error) bool) {
 		q.List(ctx, s)(func(item ListedItem, err error) bool { return yield(item.StoredItem, err) })
@@ -98,13 +99,48 @@ func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem,
 
 // List is like [Queue.Items], but also reports each item's dedupe key, priority and remaining delay.
 func (q *Queue[T]) List(ctx context.Context, s Selection) iter.Seq2[ListedItem, error] {
-	return paged(func(last ListedItem) ([]ListedItem, bool, error) { return q.page(ctx, s, last.ID) })
+	return func(yield func(ListedItem, error) bool) {
+		var page itemPage
+		paged(func(last ListedItem) (_ []ListedItem, _ bool, err error) {
+			if s.ids != nil || s.key != "" || s.check() != nil {
+				return q.page(ctx, s, last.ID)
+			}
+			// The search of one call is limited, so a page with a cursor can be empty.
+			for {
+				if page, err = q.fetch(ctx, s, placeAfter(s, page.next, last.ID)); page.isLastOrFilled() {
+					return page.items, page.more, err
+				}
+			}
+		})(yield)
+	}
+}
+
+type itemPage struct {
+	items []ListedItem
+	more  bool
+	next  string // the cursor of the next page, if the node has sent one
+}
+
+func (p itemPage) isLastOrFilled() bool { return len(p.items) > 0 || p.next == "" }
+
+// placeAfter omits unused parameters, because older nodes reject them.
+func placeAfter(s Selection, cursor string, lastID int64) fields {
+	params := fields{"after": optionalText(cursor)}
+	if s.newestFirst {
+		params["newestFirst"] = true
+	} else if cursor == "" {
+		params["afterId"] = lastID
+	}
+	return params
 }
 
 // Requeue retries the selected dead items, each of them once, and returns their number. It also ends
 // the delay of items that are selected by ID, by key or with [DelayedItems]. After an error, the number
 // covers the items that are known to have been requeued. It needs the same permissions as [Queue.Purge].
 func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
+	if err := s.checkState("Requeue", "dead", "delayed"); err != nil {
+		return 0, err
+	}
 	if s.state == "" && s.ids == nil && s.key == "" {
 		s.state = "dead"
 	}
@@ -113,13 +149,41 @@ func (q *Queue[T]) Requeue(ctx context.Context, s Selection) (int, error) {
 
 // Purge deletes the selected items and returns their number, which is 0 if they are already gone.
 // The reason is recorded in the audit log, and may be empty. The caller needs the permission write,
-// and also read unless it selects only by ID.
+// and also read unless it selects only by ID or with [WaitingItems].
 func (q *Queue[T]) Purge(ctx context.Context, s Selection, reason string) (int, error) {
 	params := fields{"state": optionalText(s.state), "by": q.c.settings.Owner, "why": optionalText(reason)}
+	if err := s.checkState("Purge", "waiting", "dead", "delayed"); err != nil {
+		return 0, err
+	}
+	if s.state == "waiting" {
+		return q.purgeWaiting(ctx, s, params)
+	}
 	if s.state != "" || s.ids != nil {
 		return q.change(ctx, "queue.purge", s, params)
 	}
 	return q.purgeInOrder(ctx, s, params)
+}
+
+// purgeWaiting needs no listing, because the node selects the items and keeps the order of groups.
+func (q *Queue[T]) purgeWaiting(ctx context.Context, s Selection, params fields) (purged int, _ error) {
+	params["group"], params["tenant"] = optionalText(s.group), optionalText(s.tenant)
+	params["includeDelayed"] = s.includeDelayed
+	if s.ids != nil || !s.valid {
+		return q.change(ctx, "queue.purge", Selection{valid: s.valid, ids: s.ids}, params)
+	}
+	for {
+		var result struct {
+			Purged   int
+			BeforeID int64
+		}
+		if err := q.call(ctx, "queue.purge", params, &result); err != nil {
+			return purged, err
+		}
+		if purged += result.Purged; result.BeforeID == 0 {
+			return purged, nil
+		}
+		params = withField(params, "beforeId", result.BeforeID)
+	}
 }
 
 // purgeInOrder deletes the items of groups from back to front. Deleting a group's first item lets a
@@ -217,7 +281,7 @@ func (q *Queue[T]) changeIDs(ctx context.Context, op string, ids []int64, common
 
 // nextIDs is like page, but reads nothing if s consists only of IDs.
 func (q *Queue[T]) nextIDs(ctx context.Context, s Selection, after int64) ([]int64, bool, error) {
-	if s.ids != nil && s == (Selection{valid: true, ids: s.ids}) {
+	if s.ids != nil && s == (Selection{valid: true, newestFirst: s.newestFirst, ids: s.ids}) {
 		ids := s.idsAfter(after)
 		return ids[:min(len(ids), maxItemsPerChange)], len(ids) > maxItemsPerChange, nil
 	}
@@ -235,7 +299,7 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Listed
 		return nil, false, err
 	}
 	if s.key != "" {
-		w, err := q.find(ctx, s.key)
+		w, err := q.find(ctx, fields{"dedupeKey": s.key})
 		if w == nil {
 			return nil, false, err
 		}
@@ -244,32 +308,38 @@ func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]Listed
 		return items, false, err
 	}
 	if s.ids == nil {
-		return q.fetch(ctx, s, fields{"afterId": after})
+		page, err := q.fetch(ctx, s, fields{"afterId": after})
+		return page.items, page.more, err
 	}
 	// A node lists from an ID onwards, so it returns a later item if the wanted item is gone.
 	for ids := s.idsAfter(after); len(ids) > 0; {
-		items, more, err := q.fetch(ctx, s, fields{"afterId": ids[0] - 1, "limit": 1})
-		if len(items) == 0 || !s.excludes(items[0].ID) {
-			return items, more, err
+		page, err := q.fetch(ctx, s, fields{"afterId": ids[0] - 1, "limit": 1})
+		switch {
+		case !page.isLastOrFilled():
+			ids = ids[1:]
+		case len(page.items) == 0 || !s.excludes(page.items[0].ID):
+			return page.items, page.more, err
+		default:
+			ids = s.idsAfter(page.items[0].ID)
 		}
-		ids = s.idsAfter(items[0].ID)
 	}
 	return nil, false, nil
 }
 
-func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) ([]ListedItem, bool, error) {
+func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) (itemPage, error) {
 	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
 	params["tenant"] = optionalText(s.tenant)
 	var result struct {
 		Items []wireListedItem
 		More  bool
+		Next  string
 	}
 	if err := q.call(ctx, "queue.items", params, &result); err != nil {
-		return nil, false, err
+		return itemPage{}, err
 	}
 	items := make([]ListedItem, len(result.Items))
 	for i, w := range result.Items {
 		items[i] = w.listed()
 	}
-	return items, result.More, nil
+	return itemPage{items, result.More, result.Next}, nil
 }

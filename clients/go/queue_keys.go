@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// A FoundItem is the result of [Queue.Find].
+// A FoundItem is the result of [Queue.Find] and [Queue.Get].
 type FoundItem[T any] struct {
 	ListedItem
 	Value T
@@ -15,7 +15,15 @@ type FoundItem[T any] struct {
 // mode, such as [DedupeLatest], even while it is claimed or dead. If the value cannot be
 // decoded, Find returns the rest of the item together with an error.
 func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], found bool, err error) {
-	w, err := q.find(ctx, key)
+	return q.decoded(q.find(ctx, fields{"dedupeKey": key}))
+}
+
+// Get is like [Queue.Find], for the item with this ID. An item that is done or deleted is not found.
+func (q *Queue[T]) Get(ctx context.Context, id int64) (item FoundItem[T], found bool, err error) {
+	return q.decoded(q.find(ctx, fields{"id": id}))
+}
+
+func (q *Queue[T]) decoded(w *wireListedItem, err error) (item FoundItem[T], found bool, _ error) {
 	if w == nil {
 		return item, false, err
 	}
@@ -26,10 +34,10 @@ func (q *Queue[T]) Find(ctx context.Context, key string) (item FoundItem[T], fou
 	return item, true, err
 }
 
-// find returns nil if no item holds the key.
-func (q *Queue[T]) find(ctx context.Context, key string) (*wireListedItem, error) {
+// find returns nil if there is no such item.
+func (q *Queue[T]) find(ctx context.Context, which fields) (*wireListedItem, error) {
 	var result struct{ Item *wireListedItem }
-	if err := q.call(ctx, "queue.find", fields{"dedupeKey": key}, &result); err != nil {
+	if err := q.call(ctx, "queue.find", which, &result); err != nil {
 		return nil, err
 	}
 	return result.Item, nil

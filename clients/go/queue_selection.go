@@ -5,8 +5,8 @@ import "slices"
 // A Selection chooses items of a queue. Its methods return a narrower copy. The zero value is
 // invalid, and a missing name or ID never selects further items.
 type Selection struct {
-	valid                     bool
-	state, group, tenant, key string
+	valid, newestFirst, includeDelayed bool
+	state, group, tenant, key          string
 	// ids is sorted, or nil to allow any ID. The pointer keeps the type comparable.
 	ids *[]int64
 }
@@ -19,6 +19,20 @@ func DeadItems() Selection { return Selection{valid: true, state: "dead"} }
 
 // DelayedItems selects the items that are waiting for a delay, a time or a retry.
 func DelayedItems() Selection { return Selection{valid: true, state: "delayed"} }
+
+// WaitingItems selects the ready and the blocked items. [Queue.Purge] deletes them without
+// interrupting a running item.
+func WaitingItems() Selection { return Selection{valid: true, state: "waiting"} }
+
+// ReadyItems selects the items that are waiting for a worker or a limit. They can only be listed.
+func ReadyItems() Selection { return Selection{valid: true, state: "ready"} }
+
+// BlockedItems selects the items that are waiting for an earlier item of their group or key. They
+// can only be listed.
+func BlockedItems() Selection { return Selection{valid: true, state: "blocked"} }
+
+// ClaimedItems selects the running items. They can only be listed.
+func ClaimedItems() Selection { return Selection{valid: true, state: "claimed"} }
 
 // ItemsByID selects the given items in every state. Without IDs, it selects nothing.
 func ItemsByID(ids ...int64) Selection { return AllItems().WithIDs(ids...) }
@@ -61,7 +75,31 @@ func (s Selection) OfTenant(name string) Selection {
 	return s
 }
 
+// NewestFirst makes a listing start with the last push or, for [DeadItems], with the item that died
+// last. Items that are selected by ID are always listed in the order of their IDs.
+func (s Selection) NewestFirst() Selection {
+	s.newestFirst = true
+	return s
+}
+
+// IncludeDelayed adds the delayed items to a purge of [WaitingItems]. Other calls reject it.
+func (s Selection) IncludeDelayed() Selection {
+	s.includeDelayed = true
+	return s
+}
+
+// checkState rejects a selection whose state the method cannot change.
+func (s Selection) checkState(method string, states ...string) error {
+	if s.state != "" && !slices.Contains(states, s.state) {
+		return invalid("%s cannot select %s items, but only %v", method, s.state, states)
+	}
+	return nil
+}
+
 func (s Selection) check() error {
+	if s.includeDelayed {
+		return invalid("IncludeDelayed applies only to a purge of WaitingItems")
+	}
 	if !s.valid {
 		return invalid("the selection is invalid; start with a function such as DeadItems or " +
 			"ItemsByID, and pass no empty name and no ID below 1")

@@ -215,6 +215,7 @@ func (w *queueWorker[T]) start(item *Item[T]) {
 		return
 	}
 	item.started.Store(true)
+	item.errorDetails = w.errorDetails
 	w.mu.Lock()
 	w.running[item] = false
 	w.mu.Unlock()

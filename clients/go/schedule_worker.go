@@ -36,7 +36,7 @@ func (s *Schedule) Work(
 	if w.concurrency != 0 || w.untilEmpty {
 		return invalid("Concurrency and UntilEmpty apply only to queues")
 	}
-	w.warnOfIgnored(ctx, "Schedule.Work", "Concurrency", "Grace", "MaxPause")
+	w.warnOfIgnored(ctx, "Schedule.Work", "Concurrency", "Grace", "MaxPause", "ErrorDetails")
 	return w.run(ctx, w.claimRuns, w.awaitAll)
 }
 

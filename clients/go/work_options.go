@@ -65,6 +65,12 @@ func MaxPause(d time.Duration) WorkOption {
 	return named("MaxPause", func(w *worker) { w.maxPause = d })
 }
 
+// ErrorDetails makes a queue's worker store the types and causes of an item's error, and the first
+// frames of a panic. Older nodes than 0.11.0 quote the frames in findings.
+func ErrorDetails() WorkOption {
+	return named("ErrorDetails", func(w *worker) { w.errorDetails = true })
+}
+
 // OnError sets a function that receives a worker's errors, which are also logged: the failures of
 // handlers, items that cannot be decoded, and results that could not be recorded. The error for a
 // handler that does not stop matches [ErrStuck]. The function may be called concurrently, and should

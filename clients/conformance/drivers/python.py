@@ -168,7 +168,13 @@ class Driver:
 
     async def do_purge(self, command: dict[str, Any]) -> Any:
         queue = self.clients[command["client"]].queue(command["queue"])
+        if command.get("waiting"):
+            return await queue.purge("waiting", group=command["group"], include_delayed=True)
         return await queue.purge("all" if command.get("all") else "dead", group=command["group"])
+
+    async def do_items(self, command: dict[str, Any]) -> Any:
+        queue = self.clients[command["client"]].queue(command["queue"])
+        return " ".join([str(one["id"]) async for one in queue.items("ready", newest_first=True)])
 
     async def do_call(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].call(command["op"], command["params"])
@@ -319,6 +325,7 @@ class Driver:
             ttl=command.get("ttlMs", 30_000) / 1000,
             max_pause=command.get("maxPauseMs", 10_000) / 1000,
             until_empty=command.get("untilEmpty", False),
+            error_details=command.get("errorDetails", False),
             on_error=self.on_error(command),
         )
 

@@ -166,11 +166,17 @@ const ACTIONS = {
   number: ({ client, sequence, key, keepMs }) =>
     clients.get(client).sequence(sequence).next({ key, keepMs }),
   requeue: ({ client, queue }) => clients.get(client).queue(queue).requeue(),
-  purge: ({ client, queue, group, all }) =>
+  async items({ client, queue }) {
+    const ids = [];
+    const items = clients.get(client).queue(queue).items({ state: "ready", newestFirst: true });
+    for await (const { id } of items) ids.push(id);
+    return ids.join(" ");
+  },
+  purge: ({ client, queue, group, all, waiting }) =>
     clients
       .get(client)
       .queue(queue)
-      .purge(all ? "all" : "dead", { group }),
+      .purge(waiting ? "waiting" : all ? "all" : "dead", { group, includeDelayed: waiting }),
   async call({ client, op, params }) {
     await clients.get(client).call(op, params);
   },
@@ -209,7 +215,10 @@ const ACTIONS = {
     const handle = functionOf({ as, client, ...how }, ({ attempt, value }) => ({ attempt, value }));
     const onError = errorCallback({ as, ...how });
     const options = { signal, concurrency, drainMs, maxPauseMs, untilEmpty, ttlMs, onError };
-    return clients.get(client).queue(queue).work(handle, options);
+    return clients
+      .get(client)
+      .queue(queue)
+      .work(handle, { ...options, errorDetails: how.errorDetails });
   },
   work({ as, drainMs, ...job }, signal) {
     const perform = functionOf({ as, ...job }, run => ({

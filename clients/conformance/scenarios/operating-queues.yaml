@@ -1,4 +1,4 @@
-# How a client requeues and deletes many items.
+# How a client lists, requeues and deletes many items.
 
 - name: dead items are requeued page by page
   why: a request without ids starts at the lowest id, and would repeat the items that have died again
@@ -54,3 +54,32 @@
     - { request: purge, op: queue.purge, params: { ids: [3, 5] } }
     - { answer: purge, ok: { purged: 2, more: false } }
     - { result: all, ok: { value: 2 } }
+
+- name: a listing follows its cursor through an empty page
+  why: the search of one call is limited, so an empty page is not the end
+  hold: [queue.items]
+  steps:
+    - { call: list, do: items, queue: q }
+    - { request: first, op: queue.items, params: { state: ready, newestFirst: true }, absent: [afterId] }
+    - { answer: first, ok: { items: [{ id: 9, value: "0" }], more: true, next: 7-8 } }
+    - { request: second, op: queue.items, params: { state: ready, newestFirst: true, after: 7-8 }, absent: [afterId] }
+    - { answer: second, ok: { items: [], more: true, next: 7-5 } }
+    - { request: third, op: queue.items, params: { after: 7-5 } }
+    - { answer: third, ok: { items: [{ id: 3, value: "0" }], more: false } }
+    - { result: list, ok: { value: "9 3" } }
+
+- name: a purge of waiting items continues where the node has stopped
+  why: a batch can find nothing, and a request without its selection would delete running items
+  hold: [queue.items, queue.purge]
+  steps:
+    - { call: some, do: purge, queue: q, group: g, waiting: true }
+    - { request: first, op: queue.purge, params: { state: waiting, group: g, includeDelayed: true } }
+    - { answer: first, ok: { purged: 0, more: true, beforeId: 50 } }
+    - { request: second, op: queue.purge, params: { state: waiting, group: g, includeDelayed: true, beforeId: 50 } }
+    - { answer: second, ok: { purged: 2, more: false } }
+    - { result: some, ok: { value: 2 } }
+    - { call: old, do: purge, queue: q, group: g, waiting: true }
+    - { request: rejected, op: queue.purge }
+    - { answer: rejected, error: INVALID_PARAMETER }
+    - { result: old, error: INVALID_PARAMETER }
+    - { untold: queue.purge }

@@ -44,6 +44,17 @@
     - { request: second, op: queue.claim }
     - { untold: queue.ack }
 
+- name: the details of an error keep their marker, even if the message is too long
+  why: a node finds the stack frames by the marker, and leaves them out of findings
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: worker, do: consume, queue: q, errorDetails: true }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run }
+    - { call: throws, do: finish, of: worker, error: €, repeat: 1000 }
+    - { request: nack, op: queue.nack, params: { token: 7 }, contains: { error: "€\n--- stack ---\n" } }
+
 - name: a queue worker fails the attempt at an item that it cannot decode, and continues
   why: during a deployment, a newer worker may be able to decode the item
   hold: [queue.claim, queue.nack]

@@ -25,7 +25,7 @@ export { isSkippedByClocks, tickAt, tickOfCall, zoneNamed } from "./lock/ticks.j
 export { partitionOf } from "./partition/partition-of.js";
 export type * from "./partition/partition-types.js";
 export type { Cancel, Platform, Wire, WireEvents } from "./platform.js";
-export { cancelItem, findItem } from "./queue/item-keys.js";
+export { cancelItem, findItem, getItem } from "./queue/item-keys.js";
 export type * from "./queue/queue-types.js";
 export type * from "./queue/tenant-types.js";
 export { type Barrier, barrier } from "./recipes/barrier.js";

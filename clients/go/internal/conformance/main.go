@@ -53,6 +53,7 @@ type command struct {
 
 	MaxPauseMs                       *int64
 	Watches, Wraps, Lingers, Reports bool
+	Waiting, ErrorDetails            bool
 }
 
 func duration(ms *int64) time.Duration {
@@ -105,6 +106,9 @@ func (c *command) workOptions(t *task) []holdfast.WorkOption {
 	}
 	if c.MaxPauseMs != nil {
 		options = append(options, holdfast.MaxPause(duration(c.MaxPauseMs)))
+	}
+	if c.ErrorDetails {
+		options = append(options, holdfast.ErrorDetails())
 	}
 	if c.Reports {
 		options = append(options, holdfast.OnError(func(err error) {
@@ -340,8 +344,19 @@ func (t *task) execute(
 		items := holdfast.DeadItems()
 		if c.All {
 			items = holdfast.AllItems()
+		} else if c.Waiting {
+			items = holdfast.WaitingItems().IncludeDelayed()
 		}
 		return holdfast.NewQueue[any](hf, c.Queue).Purge(ctx, items.InGroup(c.Group), "")
+	case "items":
+		var ids []string
+		for item, err := range holdfast.NewQueue[any](hf, c.Queue).Items(ctx, holdfast.ReadyItems().NewestFirst()) {
+			if err != nil {
+				return nil, err
+			}
+			ids = append(ids, fmt.Sprint(item.ID))
+		}
+		return strings.Join(ids, " "), nil
 	case "claim":
 		items, err := holdfast.NewQueue[any](hf, c.Queue).Claim(ctx, 1, c.acquireOptions()...)
 		if len(items) == 0 {

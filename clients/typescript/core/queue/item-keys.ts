@@ -1,6 +1,6 @@
 /**
- * Finds and cancels an item by its dedupe key. These are functions, because a new method of `Queue`
- * would break the programs that implement that interface.
+ * Finds and cancels an item by its dedupe key, and reads an item by its id. These are functions,
+ * because a new method of `Queue` would break the programs that implement that interface.
  */
 import { callOptions, checkOptions, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
@@ -12,9 +12,14 @@ import type { Cancellation, CancelOptions, Queue, StoredItem } from "./queue-typ
 /** The symbol is global, because a queue may come from the test kit's copy of the client. */
 export const QUEUE_CONTEXT = Symbol.for("holdfast-client.queue-context");
 
-function contextFor<T>(queue: Queue<T>, dedupeKey: unknown): ClientContext {
+function contextOf<T>(queue: Queue<T>): ClientContext {
   const context = (queue as { [QUEUE_CONTEXT]?: ClientContext } | undefined)?.[QUEUE_CONTEXT];
   if (context === undefined) throw invalid("queue", "the result of client.queue(name)");
+  return context;
+}
+
+function contextFor<T>(queue: Queue<T>, dedupeKey: unknown): ClientContext {
+  const context = contextOf(queue);
   if (typeof dedupeKey !== "string" || dedupeKey === "")
     throw invalid("dedupeKey", "a non-empty string");
   return context;
@@ -31,10 +36,25 @@ export async function findItem<T>(
 ): Promise<StoredItem | undefined> {
   checkOptions(options, callOptions());
   const context = contextFor(queue, dedupeKey);
-  return context.request("queue.find", { name: queue.name, dedupeKey }, options, ({ item }) =>
-    item === undefined ? undefined : storedItemOf(item as Fields),
-  );
+  return context.request("queue.find", { name: queue.name, dedupeKey }, options, foundItem);
 }
+
+/**
+ * Resolves with the item that has this `id`, or with undefined if the item is done or deleted. The
+ * caller needs the permission `read`.
+ */
+export async function getItem<T>(
+  queue: Queue<T>,
+  id: number,
+  options?: CallOptions,
+): Promise<StoredItem | undefined> {
+  checkOptions(options, callOptions());
+  if (!Number.isSafeInteger(id) || id < 1) throw invalid("id", "a positive integer");
+  return contextOf(queue).request("queue.find", { name: queue.name, id }, options, foundItem);
+}
+
+const foundItem = ({ item }: Fields): StoredItem | undefined =>
+  item === undefined ? undefined : storedItemOf(item as Fields);
 
 /**
  * Deletes the item that holds `dedupeKey`, and frees the key. By default, an item that a worker has

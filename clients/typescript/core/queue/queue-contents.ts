@@ -19,9 +19,9 @@ import type {
 } from "./queue-types.js";
 
 const GROUPS_OPTIONS = callOptions("group", "limit");
-const ITEMS_OPTIONS = callOptions("state", "group", "tenant");
+const ITEMS_OPTIONS = callOptions("state", "group", "tenant", "newestFirst");
 const REQUEUE_OPTIONS = callOptions("group", "tenant");
-const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why");
+const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why", "includeDelayed");
 
 const MAX_IDS = 1000;
 
@@ -52,7 +52,9 @@ export class QueueContents {
     if (tenant !== undefined) checkTenant(tenant);
     else if ("tenant" in options)
       log.once("items tenant", "items() ignores an undefined tenant, and lists all tenants' items");
-    for await (const page of this.#pages({ state, group, tenant }, options)) yield* page;
+    // Older nodes reject the parameter even if it is false.
+    const filter = { state, group, tenant, newestFirst: options.newestFirst || undefined };
+    for await (const page of this.#pages(filter, options)) yield* page;
   }
 
   async requeue(which?: readonly number[] | "dead", options: ItemFilter = {}): Promise<number> {
@@ -79,13 +81,17 @@ export class QueueContents {
   }
 
   async purge(
-    which: readonly number[] | "dead" | "all",
+    which: readonly number[] | "dead" | "waiting" | "all",
     options: PurgeOptions = {},
   ): Promise<number> {
     checkOptions(options, PURGE_OPTIONS);
     const filter = itemsToPurge(which);
     const part = partToChange(which, options);
     const params = { ...filter, by: options.by, why: reasonOf(options) };
+    const includeDelayed = options.includeDelayed || undefined;
+    if (which === "waiting")
+      return this.#change("queue.purge", { ...params, ...part, includeDelayed }, options);
+    if (includeDelayed) throw invalid("includeDelayed", 'omitted unless "waiting" is purged');
     if (part === null) return this.#change("queue.purge", params, options);
     return which === "all"
       ? this.#purgeInOrder(part, params, options)
@@ -115,8 +121,8 @@ export class QueueContents {
     filter: object,
     options: CallOptions,
   ): AsyncGenerator<readonly StoredItem[], void, undefined> {
-    for (let afterId = 0; ; ) {
-      const params = { name: this.#name, ...filter, afterId };
+    for (let place = {}; ; ) {
+      const params = { name: this.#name, ...filter, ...place };
       const { items, ok }: Page<StoredItem> = await this.#context.request(
         "queue.items",
         params,
@@ -124,10 +130,10 @@ export class QueueContents {
         itemPage,
       );
       const last = items.at(-1);
-      if (last === undefined) return;
-      yield items;
-      if (ok.more !== true) return;
-      afterId = last.id;
+      if (last !== undefined) yield items;
+      if (ok.next !== undefined) place = { after: ok.next };
+      else if (ok.more === true && last !== undefined) place = { afterId: last.id };
+      else return;
     }
   }
 
@@ -164,12 +170,13 @@ export class QueueContents {
 
   /** Repeats the operation until no items remain, because one call changes at most 1,000 items. */
   async #change(op: Change, more: object, options: CallOptions): Promise<number> {
-    const params = { name: this.#name, ...more };
     let changed = 0;
-    for (;;) {
+    for (let beforeId: unknown; ; ) {
+      const params = { name: this.#name, ...more, beforeId };
       const ok = await this.#context.request(op, params, options, found => found);
       changed += Number(ok.requeued ?? ok.purged);
       if (ok.more !== true) return changed;
+      beforeId = ok.beforeId;
     }
   }
 }
@@ -207,9 +214,9 @@ function tenantToChange(which: unknown, options: ItemFilter): string | undefined
  */
 function itemsToPurge(which: unknown): object {
   if (which === "all") return {};
-  if (which === "dead") return { state: which };
+  if (which === "dead" || which === "waiting") return { state: which };
   if (Array.isArray(which)) return { ids: which };
-  throw invalid("which", 'an array of item ids, "dead" or "all"');
+  throw invalid("which", 'an array of item ids, "dead", "waiting" or "all"');
 }
 
 const textsOf = ({ group, error, owner, dedupeKey }: Fields): object => ({

@@ -39,7 +39,10 @@ export interface ItemFilter extends GroupFilter {
 }
 
 export interface ItemsOptions extends ItemFilter {
-  readonly state?: "dead";
+  /** "waiting" selects the ready and the blocked items. A running item is "claimed". */
+  readonly state?: StoredItem["state"] | "waiting";
+  /** Starts with the last push or, with the state "dead", with the item that died last. */
+  readonly newestFirst?: boolean;
 }
 
 export interface GroupsOptions extends GroupFilter {
@@ -59,6 +62,8 @@ export interface PurgeOptions extends ItemFilter {
   readonly reason?: string;
   /** The same as `reason`. */
   readonly why?: string;
+  /** With "waiting", also deletes the items that wait for a delay, a time or a retry. */
+  readonly includeDelayed?: boolean;
 }
 
 export interface PushOptions {
@@ -169,6 +174,11 @@ export interface WorkOptions<T = unknown> {
    * 0 turns the pause off. Default: 10,000, or 0 with `untilEmpty`.
    */
   readonly maxPauseMs?: number;
+  /**
+   * Stores the type, the causes and the first stack frames of a handler's error, instead of only
+   * its message. Older nodes than 0.11.0 quote the frames in findings. Default: false.
+   */
+  readonly errorDetails?: boolean;
   /**
    * Called when a handler throws, is interrupted or is stuck, and when an acknowledgement fails.
    * Also called for an item that cannot be decoded, whose `value` is then undefined. By default,
@@ -315,7 +325,7 @@ export interface Queue<T = unknown> {
    * first, followed by the oldest backlogs.
    */
   groups(options?: GroupsOptions): Promise<QueueGroups>;
-  /** Lists the items, oldest first, without claiming them. */
+  /** Lists the items without claiming them, by default in all states and oldest first. */
   items(options?: ItemsOptions): AsyncIterable<StoredItem>;
   /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
@@ -352,11 +362,15 @@ export interface Queue<T = unknown> {
    */
   requeue(which?: readonly number[] | "dead", options?: ItemFilter): Promise<number>;
   /**
-   * Deletes the given items, all dead items, or all items. Resolves with the number of deleted
-   * items. `group` and `tenant` limit "dead" or "all" to one group or tenant, and an undefined or
-   * empty name is rejected. `by` and `why` are recorded in the audit log.
+   * Deletes the given items, or a selection, and resolves with their number. "waiting" selects the
+   * ready and the blocked items, whereas "all" also interrupts the running items. `group` and
+   * `tenant` limit a selection, and an undefined or empty name is rejected. `by` and `why` are
+   * recorded in the audit log.
    */
-  purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
+  purge(
+    which: readonly number[] | "dead" | "waiting" | "all",
+    options?: PurgeOptions,
+  ): Promise<number>;
   /**
    * Deletes the queue's dedupe keys and keeps its items. A repeated push is then accepted again.
    * Resolves with the number of deleted keys.

@@ -13,6 +13,7 @@ import type { SessionImpl } from "../session/session.js";
 import { SharedSession } from "../session/shared-session.js";
 import { type Ending, endingOf, type Failure, INTERRUPTION } from "../session/work-ending.js";
 import { RETRY_BACKOFF_MS, STUCK_TTLS, WorkerLife } from "../session/worker-life.js";
+import { errorDetails } from "./error-details.js";
 import { FailureBackoff, MAX_PAUSE_MS } from "./failure-backoff.js";
 import type { Claimed, QueueClaims } from "./queue-claims.js";
 import type { ClaimedItem } from "./queue-item.js";
@@ -306,18 +307,21 @@ export class QueueWorker<T> {
     // The cluster would end an overdue claim too, but without storing the cause.
     if (item.isLost && failure !== null) return item.isOverdue ? item.surrender() : undefined;
     if (kind === "done") return item.ack({ timeoutMs });
-    if (kind === "failed") {
-      const error = failure?.error;
-      return item.nack({
-        error: messageOf(error),
-        timeoutMs,
-      });
-    }
+    if (kind === "failed") return item.nack({ error: this.#textOf(failure?.error), timeoutMs });
     const cause: unknown = item.told.reason ?? this.#options.signal?.reason;
     const isUnproven = cause instanceof LockLostError && cause.reason === "unproven";
     await item.nack({ ...(hasStarted && isUnproven ? UNPROVEN : RETURNED), timeoutMs });
     // The user would otherwise not learn why an item is repeated although its handler returned.
     if (failure === null) this.#report(cause, item);
+  }
+
+  #textOf(error: unknown): string {
+    try {
+      if (this.#options.errorDetails === true) return errorDetails(error);
+    } catch {
+      // A getter that throws must not keep the worker from recording the failure.
+    }
+    return messageOf(error);
   }
 
   #report(error: unknown, item: ClaimedItem<T>): void {

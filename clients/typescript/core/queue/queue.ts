@@ -56,6 +56,7 @@ const WORK_OPTIONS = new Set([
   "signal",
   "untilEmpty",
   "maxPauseMs",
+  "errorDetails",
   "drainMs",
   "ttlMs",
   "onError",
@@ -177,7 +178,10 @@ export class QueueImpl<T> implements Queue<T> {
     return this.#contents.requeue(which, options);
   }
 
-  purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number> {
+  purge(
+    which: readonly number[] | "dead" | "waiting" | "all",
+    options?: PurgeOptions,
+  ): Promise<number> {
     return this.#contents.purge(which, options);
   }
 

@@ -33,6 +33,8 @@ from .worker import Worker
 
 _MAX_IDS = 1000
 
+ListedState = Literal["waiting", "ready", "blocked", "delayed", "claimed", "dead"]
+
 MAX_PAUSE = 10
 WORKER_TTL = 30
 #: The default of `group`. It is not None, because a missing name must not select the whole queue.
@@ -210,6 +212,7 @@ class Queue(HidesInternals, Generic[V]):
         ttl: Duration = WORKER_TTL,
         max_pause: Duration | None = None,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
+        error_details: bool = False,
     ) -> None:
         """Calls `handle` for each item, up to `concurrency` at a time, until `stop` is set.
 
@@ -226,12 +229,16 @@ class Queue(HidesInternals, Generic[V]):
 
         While it keeps failing and other workers succeed, the worker pauses for up to
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
+
+        With `error_details`, a failed item also stores the causes and the first stack frames of its
+        exception. Older nodes than 0.11.0 quote the frames in findings.
         """
         reject_generator("handle", handle)
         pause = longest_pause(max_pause, until_empty=until_empty)
         worker = self.worker(handle, concurrency, stop or asyncio.Event(), drain, ttl, pause)
         worker.until_empty = until_empty
         worker.on_error = on_error
+        worker.error_details = error_details
         await worker.run()
 
     def worker(
@@ -332,6 +339,11 @@ class Queue(HidesInternals, Generic[V]):
         params = {"name": self.name, "dedupeKey": checked_key(dedupe_key)}
         return (await self._context.request("queue.find", params, timeout)).get("item")
 
+    async def get(self, item_id: int, *, timeout: Duration | None = None) -> dict[str, Any] | None:
+        """Returns the item with this id, as `items` would list it, or None if it is gone."""
+        params = {"name": self.name, "id": _ids("item_id", [item_id], "an item id")[0]}
+        return (await self._context.request("queue.find", params, timeout)).get("item")
+
     async def cancel(
         self, dedupe_key: str, *, include_running: bool = False, timeout: Duration | None = None
     ) -> Cancellation:
@@ -363,28 +375,37 @@ class Queue(HidesInternals, Generic[V]):
 
     async def items(
         self,
-        state: Literal["dead"] | None = None,
+        state: ListedState | None = None,
         *,
         group: str | None = None,
         tenant: str | None = None,
+        newest_first: bool = False,
     ) -> AsyncIterator[dict[str, Any]]:
-        """Yields the items, oldest first, without claiming them."""
+        """Yields the items without claiming them, by default in all states and oldest first.
+
+        "waiting" selects the ready and the blocked items, and a running item is "claimed".
+        `newest_first` starts with the last push or, for "dead", with the item that died last.
+        """
         only = {"state": state, "group": group, "tenant": tenant_to_list(tenant)}
-        async for page in self._pages(only, None):
+        # Older nodes reject the parameter even if it is false.
+        async for page in self._pages({**only, "newestFirst": newest_first or None}, None):
             for one in page:
                 yield one
 
     async def _pages(
         self, only: Mapping[str, Any], timeout: Duration | None
     ) -> AsyncIterator[list[dict[str, Any]]]:
-        after = 0
+        place: dict[str, Any] = {}
         while True:
-            params = {"name": self.name, **only, "afterId": after}
+            params = {"name": self.name, **only, **place}
             ok = await self._context.request("queue.items", params, timeout)
             yield ok["items"]
-            if not ok.get("more") or not ok["items"]:
+            if "next" in ok:
+                place = {"after": ok["next"]}
+            elif ok.get("more") and ok["items"]:
+                place = {"afterId": ok["items"][-1]["id"]}
+            else:
                 return
-            after = ok["items"][-1]["id"]
 
     @overload
     async def configure(
@@ -576,26 +597,35 @@ class Queue(HidesInternals, Generic[V]):
 
     async def purge(
         self,
-        which: Union[Sequence[int], Literal["dead", "all"]],
+        which: Union[Sequence[int], Literal["dead", "waiting", "all"]],
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
         tenant: str = ANY_TENANT,
         reason: str | None = None,
         why: str | None = None,
+        include_delayed: bool = False,
     ) -> int:
-        """Deletes the given items, all dead items, or all items. Returns the count.
+        """Deletes the given items, or a selection. Returns the count.
 
-        `group` and `tenant` limit "dead" or "all" to one group or tenant. None is rejected.
+        "waiting" selects the ready and the blocked items, and with `include_delayed` also the items
+        that wait for a delay, a time or a retry. "all" also interrupts the running items.
+
+        `group` and `tenant` limit a selection to one group or tenant. None is rejected.
         `reason` is recorded in the audit log, and `why` means the same.
         """
         params: dict[str, Any] = {}
-        if which == "dead":
-            params["state"] = "dead"
+        if isinstance(which, str) and which in ("dead", "waiting"):
+            params["state"] = which
         elif which != "all":
-            params["ids"] = _ids("which", which, 'a list of item ids, "dead" or "all"')
+            params["ids"] = _ids("which", which, 'a list of item ids, "dead", "waiting" or "all"')
         params.update(audit_fields(self._context, reason_of(reason, why)))
         part = _part(group, tenant, params.get("ids"))
+        if params.get("state") == "waiting":
+            params.update(part, includeDelayed=include_delayed or None)
+            return await self._change("queue.purge", "purged", params, timeout)
+        if include_delayed:
+            raise invalid("include_delayed", 'omitted unless "waiting" is purged')
         if not part:
             return await self._change("queue.purge", "purged", params, timeout)
         if which == "all":
@@ -673,7 +703,9 @@ class Queue(HidesInternals, Generic[V]):
         while True:
             ok = await self._context.request(op, {"name": self.name, **how}, timeout)
             changed += int(ok[counted])
-            if not ok.get("more") or not ok[counted]:
+            if "beforeId" in ok:
+                how = {**how, "beforeId": ok["beforeId"]}
+            elif not ok.get("more") or not ok[counted]:
                 return changed
 
 

@@ -15,6 +15,7 @@ from .attempt import Attempt
 from .base_worker import STOP_WITHIN, BaseWorker
 from .claim_backoff import ClaimBackoff
 from .context import Context, call_safely, log
+from .error_details import error_details
 from .held import note_of
 from .item import Item
 from .observed import ObservedAttempt
@@ -79,6 +80,7 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         self._concurrency = concurrency
         self._backoff = ClaimBackoff(max_pause_ms)
         self.until_empty = False
+        self.error_details = False
         #: Receives failures of handlers and acknowledgements, which are otherwise logged.
         self.on_error: Callable[[Exception, Any], Any] | None = None
         #: True if handlers are tasks, which are cancelled when their item is lost. Handlers that
@@ -206,7 +208,8 @@ class Worker(BaseWorker[tuple[Item, Attempt]]):
         elif kind == "failed" and error is not None:
             self._failed(error, item)
             item._abort()  # Until now, `on_error` could tell a failure from a loss by `lost`.
-            await self._settle(item, item.nack(note_of(error), timeout=self._patience))
+            note = error_details(error) if self.error_details else note_of(error)
+            await self._settle(item, item.nack(note, timeout=self._patience))
         else:
             item.note_failure(error or item.stop_error)
             # Without `on_error`, the log already contains the loss.

@@ -11,7 +11,7 @@ from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
 from .._aio.item_keys import Cancellation, DedupeMode
 from .._aio.kv import Guard, HeldBy
-from .._aio.queue import ANY_GROUP, WORKER_TTL, Pushed, longest_pause
+from .._aio.queue import ANY_GROUP, WORKER_TTL, ListedState, Pushed, longest_pause
 from .._aio.queue import Queue as AioQueue
 from .._aio.queue_tenants import ANY_TENANT
 from .._aio.sequence import Sequence as AioSequence
@@ -153,6 +153,7 @@ class Queue(Bridge[AioQueue[V]]):
         ttl: Duration = WORKER_TTL,
         max_pause: Duration | None = None,
         on_error: Callable[[Exception, Item[V]], Any] | None = None,
+        error_details: bool = False,
     ) -> None:
         """Calls `handle` for each item in `concurrency` threads.
 
@@ -166,6 +167,9 @@ class Queue(Bridge[AioQueue[V]]):
 
         While it keeps failing and other workers succeed, the worker pauses for up to
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
+
+        With `error_details`, a failed item also stores the causes and the first stack frames of its
+        exception. Older nodes than 0.11.0 quote the frames in findings.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
@@ -215,6 +219,7 @@ class Queue(Bridge[AioQueue[V]]):
             pause = longest_pause(max_pause, until_empty=until_empty)
             worker = self._make(hf).worker(in_thread, concurrency, event, drain, ttl, pause)
             worker.until_empty = until_empty
+            worker.error_details = error_details
             worker.cancels = False
             if stop is not None:
                 worker.is_told_to_stop = stop.is_set
@@ -237,6 +242,10 @@ class Queue(Bridge[AioQueue[V]]):
     def find(self, dedupe_key: str, *, timeout: Duration | None = None) -> dict[str, Any] | None:
         """Returns the item that holds `dedupe_key`, as `items` would list it, or None."""
         return self._run(lambda queue: queue.find(dedupe_key, timeout=timeout))
+
+    def get(self, item_id: int, *, timeout: Duration | None = None) -> dict[str, Any] | None:
+        """Returns the item with this id, as `items` would list it, or None if it is gone."""
+        return self._run(lambda queue: queue.get(item_id, timeout=timeout))
 
     def cancel(
         self, dedupe_key: str, *, include_running: bool = False, timeout: Duration | None = None
@@ -265,13 +274,20 @@ class Queue(Bridge[AioQueue[V]]):
 
     def items(
         self,
-        state: Literal["dead"] | None = None,
+        state: ListedState | None = None,
         *,
         group: str | None = None,
         tenant: str | None = None,
+        newest_first: bool = False,
     ) -> Iterator[dict[str, Any]]:
-        """Yields the items, oldest first, without claiming them."""
-        return self.each(lambda queue: queue.items(state, group=group, tenant=tenant))
+        """Yields the items without claiming them, by default in all states and oldest first.
+
+        "waiting" selects the ready and the blocked items, and a running item is "claimed".
+        `newest_first` starts with the last push or, for "dead", with the item that died last.
+        """
+        return self.each(
+            lambda queue: queue.items(state, group=group, tenant=tenant, newest_first=newest_first)
+        )
 
     @overload
     def configure(
@@ -461,22 +477,32 @@ class Queue(Bridge[AioQueue[V]]):
 
     def purge(
         self,
-        which: Union[Sequence[int], Literal["dead", "all"]],
+        which: Union[Sequence[int], Literal["dead", "waiting", "all"]],
         timeout: Duration | None = None,
         *,
         group: str = ANY_GROUP,
         tenant: str = ANY_TENANT,
         reason: str | None = None,
         why: str | None = None,
+        include_delayed: bool = False,
     ) -> int:
-        """Deletes the given items, all dead items, or all items. Returns the count.
+        """Deletes the given items, or a selection. Returns the count.
 
-        `group` and `tenant` limit "dead" or "all" to one group or tenant. None is rejected.
+        "waiting" selects the ready and the blocked items, and with `include_delayed` also the items
+        that wait for a delay, a time or a retry. "all" also interrupts the running items.
+
+        `group` and `tenant` limit a selection to one group or tenant. None is rejected.
         `reason` is recorded in the audit log, and `why` means the same.
         """
         return self._run(
             lambda queue: queue.purge(
-                which, timeout, group=group, tenant=tenant, reason=reason, why=why
+                which,
+                timeout,
+                group=group,
+                tenant=tenant,
+                reason=reason,
+                why=why,
+                include_delayed=include_delayed,
             )
         )
 

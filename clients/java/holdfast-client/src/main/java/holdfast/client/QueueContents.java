@@ -3,6 +3,7 @@ package holdfast.client;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
@@ -18,11 +19,11 @@ final class QueueContents {
   }
 
   Stream<Fields> items(ItemSelection selection) {
-    return pages(resolveKey(selection)).flatMap(List::stream);
+    return pages(resolveKey(selection.checkedForListing())).flatMap(List::stream);
   }
 
   int requeue(ItemSelection given) {
-    ItemSelection selection = resolveKey(given);
+    ItemSelection selection = resolveKey(given.checkedFor("requeue", List.of("dead", "delayed")));
     boolean isExplicit = selection.ids != null || selection.filter.has("state");
     return batches(isExplicit ? selection : selection.with("state", "dead"))
         .mapToInt(ids -> change("queue.requeue", Fields.of("ids", ids), "requeued"))
@@ -30,14 +31,35 @@ final class QueueContents {
   }
 
   int purge(ItemSelection selection, String reason) {
+    if (selection.filter.text("state").equals("waiting")) {
+      return purgeWaiting(selection, reason);
+    }
     // The state spares an item that was requeued or claimed after the listing.
     Fields params = queue.because(reason).with("state", selection.filter.map().get("state"));
     ToIntFunction<List<Long>> purge =
         ids -> ids.isEmpty() ? 0 : change("queue.purge", params.with("ids", ids), "purged");
-    ItemSelection resolved = resolveKey(selection);
+    ItemSelection resolved =
+        resolveKey(selection.checkedFor("purge", List.of("waiting", "dead", "delayed")));
     return resolved.ids != null || resolved.filter.has("state")
         ? batches(resolved).mapToInt(purge).sum()
         : purgeInOrder(resolved, purge);
+  }
+
+  /** The node selects the items and keeps the order of groups, so no listing is needed. */
+  private int purgeWaiting(ItemSelection selection, String reason) {
+    Fields params = selection.filter.plus(queue.because(reason));
+    if (selection.ids != null) {
+      return batches(ItemSelection.byIds(selection.ids))
+          .mapToInt(ids -> change("queue.purge", params.with("ids", ids), "purged"))
+          .sum();
+    }
+    Fields result = queue.call("queue.purge", params);
+    long purged = result.number("purged");
+    while (result.has("beforeId")) {
+      result = queue.call("queue.purge", params.with("beforeId", result.number("beforeId")));
+      purged += result.number("purged");
+    }
+    return (int) purged;
   }
 
   /**
@@ -65,6 +87,10 @@ final class QueueContents {
 
   Optional<Fields> find(String key) {
     return queue.call("queue.find", Fields.of("dedupeKey", key)).optionalObject("item");
+  }
+
+  Optional<Fields> get(long id) {
+    return queue.call("queue.find", Fields.of("id", id)).optionalObject("item");
   }
 
   private ItemSelection resolveKey(ItemSelection selection) {
@@ -96,18 +122,35 @@ final class QueueContents {
   }
 
   private Stream<List<Fields>> pages(ItemSelection selection) {
-    return Page.stream(last -> page(selection, last.number("id")));
+    if (selection.ids != null) {
+      return Page.stream(last -> pageOfIds(selection, last.number("id")));
+    }
+    // Older nodes reject the parameter even if it is false.
+    Fields params = selection.filter.with("newestFirst", selection.isNewestFirst ? true : null);
+    return Stream.iterate(list(params), Objects::nonNull, page -> pageAfter(params, page))
+        .map(page -> page.objects("items"))
+        .filter(items -> !items.isEmpty());
   }
 
-  private Page page(ItemSelection selection, long afterId) {
-    if (selection.ids == null) {
-      return list(selection.filter.with("afterId", afterId));
+  /** Returns null after the last page. A page with a cursor can be empty. */
+  private Fields pageAfter(Fields params, Fields page) {
+    List<Fields> items = page.objects("items");
+    if (page.has("next")) {
+      return list(params.with("after", page.text("next")));
     }
+    return page.flag("more") && !items.isEmpty()
+        ? list(params.with("afterId", items.get(items.size() - 1).number("id")))
+        : null;
+  }
+
+  private Page pageOfIds(ItemSelection selection, long afterId) {
     // A node lists from an ID onwards, so it returns a later item if the wanted item is gone.
     for (Long wanted = selection.ids.higher(afterId); wanted != null; ) {
-      Page page = list(selection.filter.with("afterId", wanted - 1).with("limit", 1));
+      Fields response = list(selection.filter.with("afterId", wanted - 1).with("limit", 1));
+      Page page = Page.of(response, "items");
       if (page.entries().isEmpty()) {
-        break;
+        wanted = response.has("next") ? selection.ids.higher(wanted) : null;
+        continue;
       }
       long found = page.entries().get(0).number("id");
       if (selection.ids.contains(found)) {
@@ -118,7 +161,7 @@ final class QueueContents {
     return Page.EMPTY;
   }
 
-  private Page list(Fields params) {
-    return Page.of(queue.call("queue.items", params), "items");
+  private Fields list(Fields params) {
+    return queue.call("queue.items", params);
   }
 }

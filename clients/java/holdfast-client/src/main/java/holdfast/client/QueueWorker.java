@@ -12,6 +12,7 @@ final class QueueWorker<T> extends ClaimingWorker {
   private final Handler<Item<T>> handler;
   private final int concurrency;
   private final long maxPauseMs;
+  private final boolean errorDetails;
 
   private volatile long pausesUntilMs = Long.MIN_VALUE;
   private long pauseMs;
@@ -25,6 +26,7 @@ final class QueueWorker<T> extends ClaimingWorker {
     this.handler = handler;
     this.concurrency = settings.concurrency;
     this.maxPauseMs = settings.maxPauseMs;
+    this.errorDetails = settings.errorDetails;
   }
 
   @Override
@@ -142,7 +144,7 @@ final class QueueWorker<T> extends ClaimingWorker {
     if (!wasInterrupted && failure == null) {
       record(item, "queue.ack", item.reference(), false);
     } else if (!wasInterrupted) {
-      String error = failure.toString();
+      String error = errorDetails ? ErrorDetails.of(failure) : failure.toString();
       record(
           item,
           "queue.nack",

@@ -118,7 +118,7 @@ public final class WorkQueue<T> {
     return new QueueTenants(calls);
   }
 
-  /** Lists the selected items, oldest first. The stream fetches them page by page. */
+  /** Lists the selected items, by default oldest first. The stream fetches them page by page. */
   public Stream<ListedItem<T>> items(ItemSelection selection) {
     return contents.items(selection).map(fields -> new ListedItem<>(fields, codec));
   }
@@ -137,7 +137,8 @@ public final class WorkQueue<T> {
    * reason is recorded in the audit log, and may be empty.
    *
    * <p>The caller needs the permission {@code write}, and also {@code read} unless it selects only
-   * by ID. The items are deleted in batches, so an exception describes only the last batch.
+   * by ID or with {@link ItemSelection#waiting}. The items are deleted in batches, so an exception
+   * describes only the last batch.
    */
   public int purge(ItemSelection selection, String reason) {
     return contents.purge(selection, reason);
@@ -149,6 +150,11 @@ public final class WorkQueue<T> {
    */
   public Optional<ListedItem<T>> find(String key) {
     return contents.find(key).map(fields -> new ListedItem<>(fields, codec));
+  }
+
+  /** Returns the item with this ID, without claiming it, unless it is done or deleted. */
+  public Optional<ListedItem<T>> get(long id) {
+    return contents.get(id).map(fields -> new ListedItem<>(fields, codec));
   }
 
   /**

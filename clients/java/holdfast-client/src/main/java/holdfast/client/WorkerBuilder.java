@@ -20,6 +20,7 @@ public final class WorkerBuilder {
   int concurrency = 1;
   long maxPauseMs = 10_000;
   boolean interrupts = true;
+  boolean errorDetails;
   Consumer<Throwable> onError = error -> {};
   ThreadFactory threadFactory = Threads.daemons("handler");
 
@@ -64,6 +65,16 @@ public final class WorkerBuilder {
   public WorkerBuilder maxPause(Duration limit) {
     requireQueue("maxPause");
     maxPauseMs = Clock.millis("maxPause", limit);
+    return this;
+  }
+
+  /**
+   * With true, a failed item also stores the causes and the first stack frames of its exception.
+   * Older nodes than 0.11.0 quote the frames in findings.
+   */
+  public WorkerBuilder errorDetails(boolean enabled) {
+    requireQueue("errorDetails");
+    errorDetails = enabled;
     return this;
   }
 

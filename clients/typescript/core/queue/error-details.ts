@@ -1,0 +1,82 @@
+/** Formats what a worker with `errorDetails` stores. `queue-rules.md` describes the format. */
+import { LIMITS, STACK_MARKER } from "holdfast-protocol";
+import { bytesOf, textWithin } from "../protocol/text.js";
+
+const SUMMARY_BYTES = 500;
+const FRAME_BYTES = 200;
+/** A longer chain keeps its first errors and its root cause. */
+const SHOWN_ERRORS = 4;
+const MAX_DEPTH = 16;
+const CAUSED_BY = "; caused by ";
+
+/** The fields are read from any object, because an error may come from another realm. */
+interface Thrown {
+  readonly name?: unknown;
+  readonly message?: unknown;
+  readonly code?: unknown;
+  readonly stack?: unknown;
+  readonly cause?: unknown;
+  readonly errors?: unknown;
+}
+
+const textIn = (field: unknown): string => (typeof field === "string" ? field : "");
+const sizeOf = (text: string): number => bytesOf(text).length;
+
+function chainOf(error: unknown): Thrown[] {
+  const chain: Thrown[] = [];
+  for (let one = error; chain.length < MAX_DEPTH && !chain.includes(one as Thrown); ) {
+    const thrown: Thrown = typeof one === "object" && one !== null ? one : { message: String(one) };
+    chain.push(thrown);
+    // A failed connection to several addresses is an `AggregateError` without a message.
+    one = thrown.cause ?? (Array.isArray(thrown.errors) ? thrown.errors[0] : undefined);
+    if (one === undefined) break;
+  }
+  chain.splice(SHOWN_ERRORS - 1, chain.length - SHOWN_ERRORS);
+  return chain;
+}
+
+/** A subclass that sets no `name` would otherwise appear as `Error`. */
+function typeOf(error: Thrown): string {
+  const name = textIn(error.name);
+  return name === "Error" ? textIn(error.constructor?.name) || name : name;
+}
+
+function summaryOf(chain: readonly Thrown[]): string {
+  let summary = "";
+  chain.forEach((error, at) => {
+    const [type, code] = [typeOf(error), textIn(error.code)];
+    const message = textWithin(textIn(error.message), SUMMARY_BYTES).replace(/\s+/g, " ").trim();
+    const title = code === "" || message.includes(code) ? type : `${type} [${code}]`.trim();
+    // A wrapper often repeats the message of its cause.
+    const parts = [title, summary.includes(message) ? "" : message].filter(part => part !== "");
+    const text = parts.join(": ") || message || JSON.stringify(error);
+    const share = (SUMMARY_BYTES - sizeOf(summary)) / (chain.length - at);
+    summary += textWithin(`${at === 0 ? "" : CAUSED_BY}${text}`, share);
+  });
+  return summary;
+}
+
+/** Returns the first frames that fit into `bytes`, each followed by a line feed. */
+function framesOf({ stack, message }: Thrown, bytes: number): string {
+  // V8 starts the stack with the message, which may itself contain frames.
+  const rest = textIn(stack).replace(textIn(message), "");
+  let frames = "";
+  for (const [frame] of rest.matchAll(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm)) {
+    const line = `${textWithin(frame, FRAME_BYTES)}\n`;
+    if (sizeOf(frames + line) > bytes) break;
+    frames += line;
+  }
+  return frames;
+}
+
+/** Returns the error's type, causes and first frames, within the size of an item's error. */
+export function errorDetails(error: unknown): string {
+  const chain = chainOf(error);
+  const [outer = {}, root = {}] = [chain[0], chain.slice(1).at(-1)];
+  const head = summaryOf(chain) + STACK_MARKER;
+  const room = LIMITS.remarkBytes - sizeOf(head);
+  const title = `${textWithin(`caused by ${typeOf(root)}`, FRAME_BYTES)}\n`;
+  const ofRoot = framesOf(root, room / 2 - sizeOf(title));
+  const tail = ofRoot && title + ofRoot;
+  return `${head}${framesOf(outer, room - sizeOf(tail))}${tail}`;
+}

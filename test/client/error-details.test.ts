@@ -1,0 +1,63 @@
+/** The error that a worker with `errorDetails` stores. */
+import { runInNewContext } from "node:vm";
+import fc from "fast-check";
+import { STACK_MARKER } from "holdfast-protocol";
+import { expect, test } from "vitest";
+import { errorDetails } from "../../clients/typescript/core/queue/error-details.js";
+
+const summaryOf = (error: unknown) => errorDetails(error).split(STACK_MARKER)[0];
+class BillingError extends Error {}
+
+test("the summary names types, codes and causes", () => {
+  const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
+  const all = Object.assign(new AggregateError([refused], "all"), {
+    code: "ECONNREFUSED",
+    message: "",
+  });
+  const circular = new Error("again");
+  circular.cause = circular;
+  const deep = [1, 2, 3, 4, 5].reduce(
+    (cause, n) => new Error(`e${n}`, { cause }),
+    refused as Error,
+  );
+  expect(
+    [
+      new TypeError("fetch failed", { cause: all }),
+      new BillingError("no\n  card", { cause: "expired" }),
+      new Error("saving: disk full", { cause: new RangeError("disk full") }),
+      runInNewContext("new TypeError('other realm')"),
+      ...[circular, deep, { status: 500 }, "text", undefined],
+    ].map(summaryOf),
+  ).toEqual([
+    "TypeError: fetch failed; caused by AggregateError [ECONNREFUSED]; caused by Error: connect ECONNREFUSED",
+    "BillingError: no card; caused by expired",
+    "Error: saving: disk full; caused by RangeError",
+    "TypeError: other realm",
+    "Error: again",
+    "Error: e5; caused by Error: e4; caused by Error: e3; caused by Error: connect ECONNREFUSED",
+    '{"status":500}',
+    "text",
+    "undefined",
+  ]);
+});
+
+test("the frames show where the error and its root cause were thrown", () => {
+  const parseOrder = () => new SyntaxError("bad\n    at quoted (message.js:1:1)");
+  const importOrders = () => new Error("import failed", { cause: parseOrder() });
+  expect(errorDetails(importOrders()).split(STACK_MARKER)[1]).toMatch(
+    /^at importOrders .*\n(at .*\n)*caused by SyntaxError\nat parseOrder \(.*error-details/,
+  );
+});
+
+test("any error fits, and keeps its marker and its root cause", () => {
+  const text = fc.string({ unit: "grapheme", maxLength: 2_000, size: "max" });
+  const property = fc.property(fc.array(text, { maxLength: 6 }), text, (messages, frame) => {
+    const root = new RangeError("root cause");
+    const error = messages.reduce((cause, one) => new Error(`${one}!`, { cause }), root as Error);
+    error.stack = `Error\n${`    at ${frame}\n`.repeat(9)}`;
+    const details = errorDetails(error);
+    expect(Buffer.byteLength(details)).toBeLessThanOrEqual(1_024);
+    expect(details).toMatch(/^[^\n]*RangeError: root cause\n--- stack ---\nat /);
+  });
+  fc.assert(property, { seed: 3, numRuns: 100 });
+});
