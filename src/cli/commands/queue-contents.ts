@@ -1,8 +1,8 @@
 /** `queue groups|items|requeue|purge`. */
 
-import type { Command } from "commander";
-import type { Client, QueueGroup, StoredItem } from "holdfast-client";
-import { formatDuration } from "holdfast-protocol";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import type { Client, ItemsOptions as Listing, QueueGroup, StoredItem } from "holdfast-client";
+import { formatDuration, withoutStack } from "holdfast-protocol";
 import { isoTime } from "../../cron/index.js";
 import { EMPTY_PREFIX, removeAll } from "../bulk.js";
 import { type CommonOptions, complain, withContext } from "../context.js";
@@ -73,20 +73,21 @@ export function groups(): Command {
   );
 }
 
-function stateText({ state, atMs, dueInMs }: StoredItem): string {
+export function stateText({ state, atMs, dueInMs }: StoredItem): string {
   if (state !== "delayed" || dueInMs === undefined) return state;
   return atMs === undefined
     ? `delayed for ${formatDuration(dueInMs)}`
     : `delayed until ${isoTime(atMs)}`;
 }
 
-const labelsText = ({ labels = {} }: StoredItem): string =>
+export const labelsText = ({ labels = {} }: StoredItem): string =>
   Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)
     .join(",");
 
 /** An item keeps its error through a crash, so the error alone would mislead. */
-function errorText({ error = "", crashes, superseded }: StoredItem): string {
+function errorText({ error: stored = "", crashes, superseded }: StoredItem): string {
+  const error = withoutStack(stored);
   const text =
     crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
   // A new column or state would break scripts that read the table.
@@ -121,8 +122,21 @@ export function itemsTable(found: readonly StoredItem[], withKeys: boolean): str
 
 interface ItemsOptions extends FilterOptions {
   readonly dead?: boolean;
+  readonly state?: State;
+  readonly newestFirst?: boolean;
   readonly showKeys?: boolean;
   readonly limit?: number;
+}
+
+type State = NonNullable<Listing["state"]>;
+
+const STATES: readonly State[] = ["waiting", "ready", "blocked", "delayed", "claimed", "dead"];
+
+function itemState(input: string): State {
+  const word = input.trim().toLowerCase();
+  const state = STATES.find(one => one === (word === "running" ? "claimed" : word));
+  if (state === undefined) throw new InvalidArgumentError(`use one of ${STATES.join(", ")}.`);
+  return state;
 }
 
 export function items(): Command {
@@ -131,20 +145,29 @@ export function items(): Command {
     .option("--group <name>", "only the items of this group", groupName)
     .option("--tenant <name>", "only the items of this tenant", oneTenant)
     .option("--dead", "only dead items, which have used up their attempts")
+    .addOption(
+      new Option(
+        "--state <state>",
+        "only ready, blocked, delayed, claimed (running) or dead items; waiting means ready or blocked",
+      )
+        .argParser(itemState)
+        .conflicts("dead"),
+    )
+    .option("--newest-first", "start with the last push, or with the dead item that died last")
     .option("--show-keys", "add a column with the dedupe keys that have a mode")
     .option("--limit <n>", "maximum number of items (default 20)", wholeNumber);
   return action<ItemsOptions>(command, ([name = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
-      const { limit = 20, dead } = options;
+      const { limit = 20, dead, state = dead ? "dead" : undefined, newestFirst = false } = options;
       const found: StoredItem[] = [];
       let more = false;
-      const which = dead === true ? ({ state: "dead" } as const) : {};
+      const which = { newestFirst, ...(state === undefined ? {} : { state }) };
       for await (const item of client.queue(name).items({ ...which, ...filterOf(options) })) {
         more = found.length >= limit;
         if (more) break;
         found.push(item);
       }
-      const kind = `${dead === true ? "dead " : ""}items${ofTenant(options)}${inGroup(options)}`;
+      const kind = `${state === undefined ? "" : `${state} `}items${ofTenant(options)}${inGroup(options)}`;
       if (json) printJson(found);
       else if (found.length > 0) print(itemsTable(found, options.showKeys === true));
       else say(`${printable(name)} has no ${kind}`);
@@ -161,7 +184,7 @@ interface ChoiceOptions extends FilterOptions {
 }
 
 /** Parses item IDs. Returns null if any of them is invalid. */
-function idsOf(words: readonly string[]): number[] | null {
+export function idsOf(words: readonly string[]): number[] | null {
   const ids = words.map(Number);
   return ids.every(id => Number.isSafeInteger(id) && id > 0) ? ids : null;
 }
@@ -190,6 +213,23 @@ export function requeue(): Command {
 
 interface PurgeOptions extends ChoiceOptions {
   readonly prefix?: boolean;
+  readonly waiting?: boolean;
+  readonly includeDelayed?: boolean;
+}
+
+const SELECTIONS = ["waiting", "dead", "all"] as const;
+
+/** Returns what is wrong with the choice of items, or null. */
+function choiceProblem(ids: readonly number[], options: PurgeOptions): string | null {
+  const selections = SELECTIONS.filter(one => options[one] === true).length;
+  const flag = options.prefix === true && ids.length > 0 ? "--prefix" : filterFlag(options);
+  if (flag !== null && (ids.length > 0 || selections === 0))
+    return `use ${flag} with either --dead or --all, or with --waiting, and without item IDs`;
+  if (options.includeDelayed === true && options.waiting !== true)
+    return "use --include-delayed with --waiting";
+  return selections + Math.sign(ids.length) === 1
+    ? null
+    : "specify exactly one of item IDs, --dead and --all, or use --waiting alone";
 }
 
 const queuesBelow = (client: Client, prefix: string): Promise<string[]> =>
@@ -205,34 +245,31 @@ export function purge(): Command {
   const command = clusterCommand("purge", "Delete items.")
     .argument("<name>")
     .argument("[id...]", "item IDs")
+    .option("--waiting", "all ready and blocked items; running items continue")
+    .option("--include-delayed", "with --waiting, also the delayed items and retries")
     .option("--dead", "all dead items")
     .option("--all", "all items, including claimed ones")
-    .option("--group <name>", "limit --dead or --all to this group", groupName)
-    .option("--tenant <name>", "limit --dead or --all to this tenant", oneTenant)
-    .option("--prefix", "apply --dead or --all to every queue whose name begins with NAME")
+    .option("--group <name>", "limit the selection to this group", groupName)
+    .option("--tenant <name>", "limit the selection to this tenant", oneTenant)
+    .option("--prefix", "apply the selection to every queue whose name begins with NAME")
     .option("--reason <text>", "reason to record in the audit log");
   return action<PurgeOptions>(command, async ([name = "", ...words], options) => {
     const ids = idsOf(words);
     if (ids === null) return complain("item IDs must be positive integers", options);
     if (options.prefix === true && name === "") return complain(EMPTY_PREFIX, options);
-    if (options.prefix === true && ids.length > 0)
-      return complain("use --prefix with either --dead or --all, and without item IDs", options);
-    const choices = [ids.length > 0, options.dead === true, options.all === true];
-    const flag = filterFlag(options);
-    if (flag !== null && (ids.length > 0 || !choices.includes(true)))
-      return complain(`use ${flag} with either --dead or --all, and without item IDs`, options);
-    if (choices.filter(Boolean).length !== 1)
-      return complain("specify exactly one of item IDs, --dead and --all", options);
+    const problem = choiceProblem(ids, options);
+    if (problem !== null) return complain(problem, options);
     return withContext(options, async context => {
       const { client } = context;
-      const which = ids.length > 0 ? ids : options.dead === true ? "dead" : "all";
-      const { reason: why } = options;
+      const which = SELECTIONS.find(one => options[one] === true) ?? ids;
+      const { reason: why, includeDelayed = false } = options;
       const said = why === undefined ? {} : { by: defaultAsker(), why };
       return removeAll(
         context,
         options.prefix === true ? await queuesBelow(client, name) : [name],
         {
-          remove: queue => client.queue(queue).purge(which, { ...said, ...filterOf(options) }),
+          remove: queue =>
+            client.queue(queue).purge(which, { ...said, ...filterOf(options), includeDelayed }),
           text: count => `deleted ${count}`,
           field: "purged",
         },

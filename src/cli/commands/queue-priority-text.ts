@@ -17,7 +17,9 @@ export function prioritiesText({ settings: { priorityLabel }, priorities }: Show
 export function prioritiesTable(priorities: NonNullable<Shown["priorities"]>): string {
   const rows = LEVELS.map(level => {
     const { ready, blocked, delayed, claimed, dead, waitingMs } = priorities[level];
-    const waiting = waitingMs === undefined ? "" : formatDuration(waitingMs);
+    // A wait does not count while a tenant's limit, pause or delay explains it.
+    const held = ready + blocked > 0 ? "held by limits" : "";
+    const waiting = waitingMs === undefined ? held : formatDuration(waitingMs);
     return [level, ...[ready, blocked, delayed, claimed, dead].map(String), waiting];
   });
   const head = ["PRIORITY", "READY", "BLOCKED", "DELAYED", "CLAIMED", "DEAD", "WAITING"];

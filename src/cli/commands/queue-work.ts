@@ -8,7 +8,7 @@ import { needsReport, ReportedFailure } from "../held/command-failure.js";
 import { type KillMode, killModeOption } from "../held/kill-mode.js";
 import { type Announce, announcer } from "../held/messages.js";
 import { returnItem } from "../held/return-item.js";
-import { runForItem } from "../held/run-item.js";
+import { runForItem, withLastLines } from "../held/run-item.js";
 import { WINDOWS_HELP } from "../held/windows/system.js";
 import { runWorker, type Worker } from "../held/worker-frame.js";
 import { nameArgument } from "../output/name-argument.js";
@@ -30,6 +30,7 @@ interface WorkOptions extends CommonOptions {
   readonly maxPause?: number;
   readonly retryAfter?: number;
   readonly untilEmpty?: boolean;
+  readonly errorDetails?: boolean;
 }
 
 /** EX_DATAERR from sysexits.h. CMD exits with this code to indicate that a retry would fail too. */
@@ -111,7 +112,8 @@ async function workOn(
         attempt,
         code,
       });
-      const text = wasStopped || lastError === "" ? error : `${error}: ${lastError}`;
+      const summary = wasStopped || lastError === "" ? error : `${error}: ${lastError}`;
+      const text = options.errorDetails ? withLastLines(summary, ended.errors) : summary;
       if (code !== BAD_DATA || wasStopped) throw new ReportedFailure(text);
       await item.nack({ outcome: "dead", error: text });
     } catch (error) {
@@ -146,6 +148,7 @@ export function work(command: readonly string[]): Command {
       "number of items to process at the same time (default 1)",
       wholeNumber,
     )
+    .option("--error-details", "also store the last lines of standard error with a failed item")
     .option("--until-empty", "exit when no item can be claimed, even if retries are pending")
     .option(
       "--retry-after <duration>",

@@ -13,6 +13,7 @@ import { action, clusterCommand, durationMs, familyCommand, wholeNumber } from "
 import { dropQueueKeys } from "./drop-keys.js";
 import { confirmsExpiry } from "./keep-dead.js";
 import { groups, items, purge, requeue } from "./queue-contents.js";
+import { get } from "./queue-item.js";
 import { checkKeyOption } from "./queue-key-option.js";
 import { cancel, find } from "./queue-keys.js";
 import { prioritiesTable, prioritiesText } from "./queue-priority-text.js";
@@ -120,6 +121,8 @@ async function withNewer<More extends object, Answer>(
 }
 
 const WORKERS = { workers: true };
+/** Programs may wait for an empty list, so `--json` contains empty queues only on request. */
+const WITH_EMPTY = { ...WORKERS, includeEmpty: true };
 
 type RecentWorkers = NonNullable<WireResultOf<"queue.inspect">["recentWorkers"]>;
 
@@ -169,31 +172,37 @@ function inspect(): Command {
 function list(): Command {
   const command = clusterCommand("list", "List queues and their item counts.")
     .alias("ls")
-    .argument("[prefix]");
-  return action<CommonOptions>(command, ([prefix = ""], options) =>
-    withContext(
-      options,
-      async ({ client, json, isCurrent, print, printJson }) => {
-        const queues = await allPages(
-          async place => {
-            const range = {
-              ...(prefix === "" ? {} : { prefix }),
-              ...place,
-              ...consistencyOf(isCurrent),
-            };
-            const found = await withNewer(WORKERS, more =>
-              client.call("queue.list", { ...range, ...more }),
-            );
-            return { items: found.queues, more: found.more };
-          },
-          queue => queue.name,
-        );
-        if (json) printJson(queues);
-        else if (queues.length > 0) print(queuesTable(queues));
-        return EXIT.done;
-      },
-      LAST_KNOWN,
-    ),
+    .argument("[prefix]")
+    .option("--include-empty", "with --json, also list the empty queues that are in use");
+  return action<CommonOptions & { readonly includeEmpty?: boolean }>(
+    command,
+    ([prefix = ""], options) =>
+      withContext(
+        options,
+        async ({ client, json, isCurrent, print, printJson }) => {
+          const queues = await allPages(
+            async place => {
+              const range = {
+                ...(prefix === "" ? {} : { prefix }),
+                ...place,
+                ...consistencyOf(isCurrent),
+              };
+              const ask = (more: object) => client.call("queue.list", { ...range, ...more });
+              const found = await (options.includeEmpty === true
+                ? ask(WITH_EMPTY)
+                : withNewer(json ? {} : WITH_EMPTY, empty =>
+                    withNewer(WORKERS, more => ask({ ...empty, ...more })),
+                  ));
+              return { items: found.queues, more: found.more };
+            },
+            queue => queue.name,
+          );
+          if (json) printJson(queues);
+          else if (queues.length > 0) print(queuesTable(queues));
+          return EXIT.done;
+        },
+        LAST_KNOWN,
+      ),
   );
 }
 
@@ -337,6 +346,7 @@ const queue: MakeCommand = command =>
     groups(),
     tenants(),
     items(),
+    get(),
     find(),
     cancel(),
     requeue(),

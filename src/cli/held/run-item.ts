@@ -1,6 +1,7 @@
 /** Runs CMD once for one item of `queue work -- CMD`, with the item's value on standard input. */
 import type { Socket } from "node:net";
 import type { Item } from "holdfast-client";
+import { LIMITS, STACK_MARKER } from "holdfast-protocol";
 import { Capture, plainText, withoutSecrets } from "../job/capture.js";
 import { usefulPart } from "../job/note.js";
 import { retryAfterIn } from "../retry-after.js";
@@ -9,10 +10,13 @@ import { type ClaimedRun, runClaimed } from "./run-claimed.js";
 import type { RunEnd } from "./runner.js";
 
 const MAX_LINE_BYTES = 300;
+const MAX_LINE_LENGTH = 200;
 
 interface ItemEnd extends RunEnd {
   /** The masked last line or exception message of standard error if CMD has failed, or "". */
   readonly lastError: string;
+  /** The masked end of standard error if CMD has failed, or "". */
+  readonly errors: string;
   /** The value of the last `Retry-After` line on standard error if CMD has failed, or "". */
   readonly retryAfter: string;
 }
@@ -21,6 +25,18 @@ function traceVariables({ traceparent, tracestate }: Readonly<Record<string, str
   if (traceparent === undefined) return {};
   const state = tracestate === undefined ? {} : { TRACESTATE: inEnvironment(tracestate) };
   return { TRACEPARENT: inEnvironment(traceparent), ...state };
+}
+
+/** Appends as many of the last lines of `errors` as an item's error has room for. */
+export function withLastLines(summary: string, errors: string): string {
+  const head = summary + STACK_MARKER;
+  let tail = "";
+  for (const line of errors.trimEnd().split("\n").reverse()) {
+    const longer = `${[...line].slice(0, MAX_LINE_LENGTH).join("")}\n${tail}`;
+    if (Buffer.byteLength(head + longer) > LIMITS.remarkBytes) break;
+    tail = longer;
+  }
+  return head + tail;
 }
 
 /** Resolves and rejects like `runClaimed`. */
@@ -60,6 +76,7 @@ export async function runForItem(
   const errors = end.code === 0 ? "" : withoutSecrets(plainText(capture.errors.text), env);
   return {
     ...end,
+    errors,
     lastError: usefulPart(errors, MAX_LINE_BYTES, 1),
     retryAfter: retryAfterIn(errors),
   };
