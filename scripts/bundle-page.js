@@ -6,7 +6,15 @@ import { gzipSync } from "node:zlib";
 
 const OUTPUT = "dist/cjs/ui";
 /** These files are concatenated in this order. */
-const STYLES = ["page.css", "figures.css", "jobs.css", "problems.css", "tenants.css", "narrow.css"];
+const STYLES = [
+  "page.css",
+  "figures.css",
+  "jobs.css",
+  "problems.css",
+  "queue.css",
+  "tenants.css",
+  "narrow.css",
+];
 
 /**
  * Empties the descriptions in the error table. Only nodes and the manual use them, whereas the web
@@ -28,6 +36,7 @@ const withoutErrorTexts = {
 const UNUSED = [
   "cluster/cluster",
   "cluster/leases",
+  "connection/discovery",
   "hook/hook",
   "job/job-control",
   "job/schedule",
@@ -43,6 +52,7 @@ const UNUSED = [
   "queue/queue-worker",
   "request/wait-reserve",
   "session/lease",
+  "session/lease-request",
 ].map(name => `/clients/typescript/core/${name}.ts`);
 
 /**

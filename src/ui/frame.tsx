@@ -133,7 +133,7 @@ function Frame() {
   const main = useRef<HTMLElement>(null);
   const first = useRef(here);
   useEffect(() => {
-    if (here !== first.current && document.activeElement?.tagName !== "INPUT")
+    if (here !== first.current && !document.activeElement?.matches("input, .tabs a"))
       main.current?.focus({ preventScroll: true });
   }, [here]);
   return (

@@ -21,6 +21,20 @@ export const LISTS = [
 ] as const;
 export type List = (typeof LISTS)[number];
 
+export const QUEUE_TABS = [
+  "claimed",
+  "ready",
+  "blocked",
+  "delayed",
+  "dead",
+  "all",
+  "priorities",
+  "tenants",
+  "groups",
+  "workers",
+] as const;
+export type QueueTab = (typeof QUEUE_TABS)[number];
+
 export type Place =
   | { readonly view: "overview" }
   | {
@@ -29,6 +43,9 @@ export type Place =
       readonly group?: string;
       readonly tenant?: string;
       readonly item?: number;
+      readonly tab?: QueueTab;
+      /** The dedupe key or the ID of an item. */
+      readonly find?: string;
     }
   | {
       readonly view: List;
@@ -54,6 +71,9 @@ function parse(query: string): Place {
     if (name && Number.isSafeInteger(item) && item > 0) return { view, name, item };
     const tenant = fields.get("tenant");
     if (name && tenant) return { view, name, tenant };
+    const [find, tab] = [fields.get("find"), QUEUE_TABS.find(one => one === fields.get("tab"))];
+    if (name && find) return { view, name, find };
+    if (name && tab) return { view, name, tab };
     if (name) return { view, name, group: fields.get("group") ?? "" };
     const bytes = fields.get(`${view}-hex`);
     if (bytes) return { view, name: fromHex(bytes) };
@@ -79,12 +99,11 @@ const encoded = (text: string): string =>
 export function urlOf(place: Place): string {
   if (place.view === "overview") return location.pathname;
   if ("name" in place) {
-    const { view, name, group = "", tenant, item } = place;
+    const { view, name, group, tenant, item, tab, find } = place;
     const field =
       typeof name === "string" ? `${view}=${encoded(name)}` : `${view}-hex=${toHex(name)}`;
-    if (item !== undefined) return `${location.pathname}?${field}&item=${item}`;
-    if (tenant) return `${location.pathname}?${field}&tenant=${encoded(tenant)}`;
-    return `${location.pathname}?${field}${group === "" ? "" : `&group=${encoded(group)}`}`;
+    const part = Object.entries({ item, tenant, group, find, tab }).find(([, value]) => value);
+    return `${location.pathname}?${field}${part ? `&${part[0]}=${encoded(`${part[1]}`)}` : ""}`;
   }
   const search = place.search === "" ? "" : `&search=${encoded(place.search)}`;
   const skip = place.skip === 0 ? "" : `&skip=${place.skip}`;
@@ -107,5 +126,6 @@ export function go(next: Place, replaces = false): void {
   if (replaces) history.replaceState(null, "", url);
   else history.pushState(null, "", url);
   place.value = next;
-  if (!replaces) scrollTo(0, 0);
+  // A tab or a search replaces only the lower part of its page.
+  if (!(replaces || "tab" in next || "find" in next)) scrollTo(0, 0);
 }

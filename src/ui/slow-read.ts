@@ -12,9 +12,9 @@ const MAX_GAP_MS = 30_000;
 /** The gap between two reads, as a multiple of a read's duration. */
 const REST = 20;
 
-type Operation = "queue.groups" | "queue.items" | "queue.tenants";
+type Operation = "queue.groups" | "queue.tenants";
 
-interface SlowReading<Result> {
+export interface SlowReading<Result> {
   readonly result: Result | null;
   readonly error: { readonly code: string; readonly message: string } | null;
   readonly atMs: number;

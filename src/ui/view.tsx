@@ -32,7 +32,7 @@ export function View({ place }: { readonly place: Place }) {
         return <TenantView key={urlOf(place)} queue={place.name} tenant={place.tenant} />;
       if (place.group)
         return <GroupView key={urlOf(place)} name={place.name} group={place.group} />;
-      return <QueueView key={shown(place.name)} name={place.name} />;
+      return <QueueView key={shown(place.name)} {...place} />;
     case "job":
       return <JobView key={shown(place.name)} name={place.name} />;
     case "set":

@@ -100,3 +100,5 @@ export function timeText(ms: number): string {
 /** Formats a local time to the second, such as `1 Mar 2027, 14:31:05 CET`. */
 export const dateTimeText = (ms: number): string =>
   new Date(ms).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
+
+export const capitalized = (text: string): string => text.replace(/./, one => one.toUpperCase());

@@ -55,7 +55,7 @@ test("an item shows its whole value, attempts and last error, and can be deleted
   await shows(".lead", "(1 ready, 1 waiting in group)");
   await page.until(
     "the second item",
-    `[...document.querySelectorAll("td")].some(td => td.textContent === "waiting in group")`,
+    `[...document.querySelectorAll("td")].some(td => td.textContent.startsWith("waiting in group"))`,
   );
   expect(await page.evaluate(text("main"))).not.toMatch(/blocked/i);
   await click(`a[title="Show item ${id}"]`);

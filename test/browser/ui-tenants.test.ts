@@ -14,7 +14,7 @@ let page: Page;
 let lease: string;
 
 const { hit, press, shows, text, type } = userOf(() => page);
-const FIND = "main [type=search]";
+const FIND = "[aria-label='Find a tenant by prefix']";
 
 /** Records the frames that the page sends in `sent`. The test can assign `onSend`. */
 const RECORDER = `{
@@ -96,7 +96,7 @@ test("a queue without tenants neither mentions nor requests them", async () => {
   await shows("main", "customer=acme");
   expect(await page.evaluate(text("main"))).not.toMatch(/tenant|claimed now|priorit|expire/i);
   const sent = await page.evaluate<string>("sent.join()");
-  expect(sent).toContain("queue.groups");
+  expect(sent).toContain("queue.items");
   expect(sent).not.toContain("tenant");
   await open("?queue=plain&tenant=acme");
   await shows("main", "The queue has no tenants.");
@@ -112,8 +112,10 @@ test("a queue shows its priorities, its expiry and the keys of its items", async
     .queue(name)
     .push("report", { labels, dedupeKey: "doc-7", dedupeMode: "replace" });
   await open(`?queue=${name}`);
-  for (const part of ["Label: level", "expire after 10 min", "key doc-7", "high priority"])
+  for (const part of ["expire after 10 min", "key doc-7", "high priority"])
     await shows("main", part);
+  await open(`?queue=${name}&tab=priorities`);
+  await shows("main", "Label: level");
   await open(`?queue=${name}&item=${id}`);
   for (const part of ["Priority", "doc-7"]) await shows(".facts", part);
 });
@@ -131,7 +133,7 @@ test("the table shows the longest wait first, and what holds each tenant back", 
   await claim(name, 10);
   await push(name, "Items without a tenant");
   await hf.queue(name).push("unlabelled");
-  await open("?queue=hooks");
+  await open("?queue=hooks&tab=tenants");
   await shows(".tenants", "Unlabelled");
   await shows("main", "The label customer names the tenant. Default limits: 2 in progress.");
   await shows("main", "allow 2 items to be claimed now");
@@ -154,8 +156,8 @@ test("the table shows the longest wait first, and what holds each tenant back", 
   expect(namesake?.slice(0, 5)).toEqual(["Items without a tenant", "", "", "1", "1"]);
   expect(shared?.slice(1)).toEqual(["1", "1", "0", "0", wait, "none"]);
   expect(await page.evaluate('document.querySelector(".shared a")')).toBe(null);
-  await shows(".findings", "Read about tenant-paused");
-  await shows(".findings", "Read about tenant-full");
+  await shows(".brief", "Read about tenant-paused");
+  await shows(".brief", "Read about tenant-full");
   expect(await page.evaluate("violations")).toEqual([]);
   await open("?list=queues");
   await shows("table", "hooks 4 tenants");
@@ -168,7 +170,7 @@ test("the table shows how a tenant's last claims ended", async () => {
   const [good, bad] = await hf.queue("ends").claim({ limit: 2 });
   await good?.ack();
   await bad?.nack({ error: "<b>HTTP 503" });
-  await open("?queue=ends");
+  await open("?queue=ends&tab=tenants");
   await shows(".tenants", "1 failed");
   expect((await rows())[0]?.[2]).toBe("1 succeeded1 failed: <b>HTTP 503");
 });
@@ -176,7 +178,7 @@ test("the table shows how a tenant's last claims ended", async () => {
 test("a tenant is found by the beginning of its name, or opened without items", async () => {
   await turnOn("many");
   await Promise.all(Array.from({ length: 300 }, (_, at) => push("many", `t${at}`)));
-  await open("?queue=many");
+  await open("?queue=many&tab=tenants");
   await shows(".pager", "10 of 300 tenants");
   await press("Show more");
   await shows(".pager", "200 of 300 tenants");
@@ -195,7 +197,7 @@ test("a tenant is found by the beginning of its name, or opened without items", 
 test("the defaults and a tenant's limits can be changed and cleared", async () => {
   const name = "limits";
   await turnOn(name, { maxClaimed: 2, maxItems: 50 });
-  await open("?queue=limits");
+  await open("?queue=limits&tab=tenants");
   await unlock("Default limits…");
   await save({ maxItems: "", rateLimit: "10", window: "1.5" });
   await shows("main", "Default limits: 2 in progress, 10 per 1.5 s.");
@@ -224,7 +226,7 @@ test.each(["<img src=x>/a%2F#b&item=1+ü😀", "--all", " ../ "])(
     const name = `names-${Buffer.from(tenant).toString("hex")}`;
     await turnOn(name);
     await push(name, tenant);
-    await open(`?queue=${name}`);
+    await open(`?queue=${name}&tab=tenants`);
     await shows(".tenants", tenant);
     await open(await page.evaluate<string>('document.querySelector(".tenants a").search'));
     await shows("main", `customer=${tenant}`);
@@ -301,7 +303,7 @@ test("tenants that were turned off are shown until their items are gone", async 
   await push(name, "acme", 1_000);
   await hf.call("queue.configuretenants", { name, off: true });
   await push(name, "acme", 2);
-  await open("?queue=drain");
+  await open("?queue=drain&tab=tenants");
   await shows(".tenants", "acme");
   await shows("main", "Tenants are turned off.");
   expect(await page.evaluate(text("main"))).not.toContain("Default limits");
@@ -331,7 +333,7 @@ test("a user sees only the actions that the permissions allow", async () => {
   await press("Log in");
   await shows("main", "Delete the tenant's items…");
   expect(await page.evaluate(text("main"))).not.toMatch(/Pause…|Limits…/);
-  for (const query of ["?queue=hooks", "?queue=hooks&tenant=down"]) {
+  for (const query of ["?queue=hooks&tab=tenants", "?queue=hooks&tenant=down"]) {
     await open(query);
     await shows(".user", "ada");
     await shows(".tenants", "outage");

@@ -96,8 +96,9 @@ test("the actions in the view of a group leave the other groups unchanged", asyn
   await shows("[data-label='Waiting in group']", "1");
   await shows("main", "2 blocked groups");
   expect(await page.evaluate(text("[data-label=Ready]"))).toBe("0");
-  await open("?queue=events");
+  await open("?queue=events&tab=workers");
   await shows("main", "Workers in the last 15 minutes");
+  await open("?queue=events&tab=groups");
   await type("[aria-label='Open a group by name']", "a&b");
   await hit("Enter");
   await shows("h1", "a&b");
@@ -286,7 +287,7 @@ test("a finding can be muted, and delayed items can be deleted in bulk", async (
   const items = [0, 3_600_000, 3_600_000].map(delayMs => ({ value: "x", delayMs }));
   await holder.call("queue.push", { name, items });
   await holder.call("queue.configure", { name, paused: true });
-  await open("?queue=mail");
+  await open("?queue=mail&tab=delayed");
   await press("Mute…");
   await press("Unlock", "dialog");
   await type("[name=by]", "ana");

@@ -6,6 +6,7 @@ import { asText, countText, shown, type Text } from "../words.js";
 import type { Action, Field } from "./action.js";
 
 type Queue = WireResultOf<"queue.inspect">;
+type Item = WireResultOf<"queue.items">["items"][number];
 
 export const mayConfigure = (name: Text): boolean => may(["configure"], name);
 /** Retrying and deleting items requires `write`. */
@@ -61,11 +62,15 @@ export interface Chosen {
   readonly name: string;
   readonly group: string | undefined;
   readonly tenant?: string | undefined;
-  readonly state: "dead" | "delayed";
+  readonly state: "dead" | "delayed" | "waiting";
   readonly ids: readonly number[] | null;
   /** Infinity if the number of items is unknown. */
   readonly count: number;
 }
+
+/** Returns the selection that deletes an item only while it is in this state, or null if it runs. */
+export const purgedAs = (state: Item["state"]): Chosen["state"] | null =>
+  state === "claimed" ? null : state === "ready" || state === "blocked" ? "waiting" : state;
 
 /** The node rejects a batch if all of its items have left the state since they were read. */
 export function noneLeft(error: unknown): number {
@@ -121,16 +126,31 @@ export const retryItems = (chosen: Chosen): Action => ({
 export const deleteItems = (chosen: Chosen): Action => ({
   title: `Delete ${chosenText(chosen)}`,
   name: chosen.name,
-  effects: [`The items are deleted permanently, unless they are no longer ${chosen.state}.`],
+  effects: [
+    `The items are deleted permanently, unless they are no longer ${chosen.state}.`,
+    ...(chosen.state !== "waiting"
+      ? []
+      : chosen.ids === null
+        ? [
+            "This includes the ready items and the items waiting in a group. Items in progress, delayed items and dead items stay.",
+          ]
+        : ["Later items of their groups run without them."]),
+  ],
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
-    const { name, state } = chosen;
-    const count = await inBatches(
-      chosen,
-      async ids => (await hf().call("queue.purge", { name, state, ids, by, why })).purged,
-    );
+    const { name, state, ids, group, tenant } = chosen;
+    const purge = async (batch: readonly number[]): Promise<number> =>
+      (await hf().call("queue.purge", { name, state, ids: [...batch], by, why })).purged;
+    const part = { ...(group && { group }), ...(tenant && { tenant }) };
+    const count = await (ids !== null
+      ? purge(ids).catch(noneLeft)
+      : state === "waiting"
+        ? hf()
+            .queue(name)
+            .purge(state, { ...part, by, why })
+        : inBatches(chosen, purge));
     return `Deleted ${countText(count, "item")}.`;
   },
 });

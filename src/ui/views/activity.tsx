@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
 import { Card, Empty, Shown } from "../parts.js";
 import { Plot } from "../plot.js";
-import { asText, clockText, type Text } from "../words.js";
+import { clockText, type Text } from "../words.js";
 
 const MINUTES = 60;
 const MINUTE_MS = 60_000;
@@ -70,32 +70,30 @@ export const LockActivity = ({ name }: { readonly name: Text }) => (
   </Card>
 );
 
-export const QueueActivity = ({ name }: { readonly name: Text }) => (
-  <Card title="Last hour">
-    <Shown of={useRead("activity.queue", { name: asText(name) })}>
-      {({ minutes }) => (
-        <Hour minutes={minutes}>
-          {(points, valuesOf) => (
-            <>
-              <Plot
-                title="Backlog"
-                kind="lines"
-                points={points}
-                series={[{ label: "items", color: "accent", values: valuesOf(one => one.backlog) }]}
-              />
-              <Plot
-                title="Attempts per minute"
-                kind="bars"
-                points={points}
-                series={[
-                  { label: "done", color: "ready", values: valuesOf(one => one.done) },
-                  { label: "failed", color: "bad", values: valuesOf(one => one.failed) },
-                ]}
-              />
-            </>
-          )}
-        </Hour>
-      )}
-    </Shown>
-  </Card>
+export const QueuePlots = ({ name }: { readonly name: string }) => (
+  <Shown of={useRead("activity.queue", { name })}>
+    {({ minutes }) => (
+      <Hour minutes={minutes}>
+        {(points, valuesOf) => (
+          <>
+            <Plot
+              title="Backlog in the last hour"
+              kind="lines"
+              points={points}
+              series={[{ label: "items", color: "accent", values: valuesOf(one => one.backlog) }]}
+            />
+            <Plot
+              title="Attempts per minute"
+              kind="bars"
+              points={points}
+              series={[
+                { label: "done", color: "ready", values: valuesOf(one => one.done) },
+                { label: "failed", color: "bad", values: valuesOf(one => one.failed) },
+              ]}
+            />
+          </>
+        )}
+      </Hour>
+    )}
+  </Shown>
 );

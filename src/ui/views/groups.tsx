@@ -105,17 +105,19 @@ const FindGroup = ({ name }: { readonly name: string }) => (
   />
 );
 
-/** Renders nothing for a queue without groups. */
 export function Groups({ name }: { readonly name: string }) {
   const [limit, setLimit] = useState(FEW);
   const reading = useSlowRead("queue.groups", { name, limit });
-  if (reading.error === null && !reading.result?.total) return null;
   return (
     <Card title="Groups, worst first" aside={<FindGroup name={name} />}>
       <Shown of={reading}>
         {({ groups, total }) => (
           <>
-            <GroupTable name={name} groups={groups} />
+            {total === 0 ? (
+              <Empty>No group has a backlog or dead items.</Empty>
+            ) : (
+              <GroupTable name={name} groups={groups} />
+            )}
             {total > groups.length && (
               <ShowMore
                 shown={groups.length}

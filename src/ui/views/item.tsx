@@ -1,7 +1,7 @@
 /** The view of one queue item: its state, attempts, last error and whole value. */
 import type { ComponentChildren } from "preact";
 import { ActionButton } from "../actions/dialog.js";
-import { deleteItems, mayWork, retryItems } from "../actions/queue-actions.js";
+import { deleteItems, mayWork, purgedAs, retryItems } from "../actions/queue-actions.js";
 import { useRead } from "../live.js";
 import { Age, Card, Empty, Named, Owner, Rest, Shown, UserText } from "../parts.js";
 import { asText, countText, dateTimeText, outputText, type Text } from "../words.js";
@@ -86,12 +86,13 @@ function Facts({ name, item }: ItemProps) {
   );
 }
 
-function Actions({ name, item: { id, state } }: ItemProps) {
-  if (!mayWork(name) || (state !== "dead" && state !== "delayed")) return null;
-  const chosen = { name, group: undefined, state, ids: [id], count: 1 };
+function Actions({ name, item }: ItemProps) {
+  const state = purgedAs(item.state);
+  if (!mayWork(name) || state === null) return null;
+  const chosen = { name, group: undefined, state, ids: [item.id], count: 1 };
   return (
     <div class="buttons">
-      <ActionButton label="Retry…" action={retryItems(chosen)} />
+      {state !== "waiting" && <ActionButton label="Retry…" action={retryItems(chosen)} />}
       <ActionButton label="Delete…" action={deleteItems(chosen)} />
     </div>
   );

@@ -1,17 +1,22 @@
-/** Pages through the items of a queue. Dead and delayed items can be retried or deleted in bulk. */
-import type { WireResultOf } from "holdfast-protocol";
+/** Pages through the items of a queue. The listed items can be retried or deleted in bulk. */
+import { type WireResultOf, withoutStack } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { ActionButton } from "../actions/dialog.js";
-import { type Chosen, deleteItems, mayWork, retryItems } from "../actions/queue-actions.js";
-import { useRead } from "../live.js";
+import {
+  type Chosen,
+  deleteItems,
+  mayWork,
+  purgedAs,
+  retryItems,
+} from "../actions/queue-actions.js";
+import { type ItemQuery, useItemPage } from "../item-pages.js";
 import { Age, Card, Empty, Link, Owner, Rest, Shown, UserText } from "../parts.js";
-import { useSlowRead } from "../slow-read.js";
 import { shown } from "../words.js";
 
 export type Item = WireResultOf<"queue.items">["items"][number];
 
-const PAGE = 15;
+const PAGE = 10;
 const MAX_LETTERS = 300;
 
 /**
@@ -19,9 +24,9 @@ const MAX_LETTERS = 300;
  * normal. The web UI reserves that word for a group that a dead item has stopped.
  */
 export const ITEM_STATES: Readonly<Record<Item["state"], string>> = {
+  claimed: "in progress",
   ready: "ready",
   blocked: "waiting in group",
-  claimed: "in progress",
   delayed: "delayed",
   dead: "dead",
 };
@@ -46,56 +51,63 @@ export const ItemLink = ({ name, id }: { readonly name: string; readonly id: num
   </Link>
 );
 
-const ItemRow = ({
-  name,
-  item,
-  children,
-}: {
+const Tag = ({ text }: { readonly text: string }) => (
+  <span>
+    <code>
+      <UserText text={text} />
+    </code>
+  </span>
+);
+
+interface RowProps {
   readonly name: string;
   readonly item: Item;
   readonly children: ComponentChildren;
-}) => (
+}
+
+/** Long texts are cut off, because the item's own view shows them whole. */
+const ItemRow = ({ name, item, children }: RowProps) => (
   <tr>
     <td data-label="" class="id">
       {children} <ItemLink name={name} id={item.id} />
     </td>
     <td data-label="">
-      <code>
+      <code class="lines-1">
         <UserText text={valueText(item)} />
       </code>
-      {item.group !== undefined && (
-        <div class="soft">
-          group <GroupLink name={name} group={item.group} />
-        </div>
-      )}
-      {item.dedupeKey !== undefined && (
-        <div class="soft">
-          key{" "}
-          <code>
-            <UserText text={item.dedupeKey} />
-          </code>
-        </div>
-      )}
-      {Object.entries(item.labels ?? {}).map(([label, text]) => (
-        <div key={label} class="soft">
-          <code>
-            <UserText text={`${label}=${text}`} />
-          </code>
-        </div>
-      ))}
+      <div class="soft lines-2">
+        {item.group !== undefined && (
+          <span>
+            group <GroupLink name={name} group={item.group} />
+          </span>
+        )}
+        {item.dedupeKey !== undefined && (
+          <span>
+            key <Tag text={item.dedupeKey} />
+          </span>
+        )}
+        {Object.entries(item.labels ?? {}).map(([label, text]) => (
+          <Tag key={label} text={`${label}=${text}`} />
+        ))}
+      </div>
       {item.superseded && <div class="bad">Superseded by a later push of its key</div>}
       {item.crashes && <div class="bad">Worker crashes in a row: {item.crashes}</div>}
       {item.error !== undefined && (
-        <div class="bad">
-          <UserText text={item.error} />
+        <div class="bad lines-2">
+          <UserText text={withoutStack(shown(item.error))} />
         </div>
       )}
     </td>
     <td data-label="State">
       {stateText(item)}
-      {item.state === "delayed" && item.dueInMs !== undefined && (
+      {item.state === "delayed" && item.dueInMs !== undefined ? (
         <>
           , due in <Rest ms={item.dueInMs} />
+        </>
+      ) : (
+        <>
+          {" "}
+          for <Age ms={item.sinceMs} />
         </>
       )}
       {item.priority && <div class="soft">{item.priority} priority</div>}
@@ -114,101 +126,123 @@ const ItemRow = ({
   </tr>
 );
 
-const HEAD = (
-  <thead>
-    <tr>
-      <th>Id</th>
-      <th>Value</th>
-      <th>State</th>
-      <th class="n">Attempts</th>
-      <th class="n">Age</th>
-    </tr>
-  </thead>
+interface TableProps {
+  readonly name: string;
+  readonly items: readonly Item[];
+  readonly checkbox?: (id: number) => ComponentChildren;
+}
+
+export const ItemTable = ({ name, items, checkbox }: TableProps) => (
+  <table class="item-rows">
+    <thead>
+      <tr>
+        <th>Id</th>
+        <th>Value</th>
+        <th>State</th>
+        <th class="n">Attempts</th>
+        <th class="n">Age</th>
+      </tr>
+    </thead>
+    <tbody>
+      {items.map(item => (
+        <ItemRow key={item.id} name={name} item={item}>
+          {checkbox?.(item.id)}
+        </ItemRow>
+      ))}
+    </tbody>
+  </table>
 );
 
 function Bulk({ chosen }: { readonly chosen: Chosen }) {
-  const which = chosen.ids === null ? "all" : `${chosen.count} selected`;
+  const isWaiting = chosen.state === "waiting";
+  const all = isWaiting ? "all waiting items" : "all";
+  const which = chosen.ids === null ? all : `${chosen.count} selected`;
   return (
-    <div class="buttons">
-      <ActionButton label={`Retry ${which}…`} action={retryItems(chosen)} />
+    <>
+      {!isWaiting && <ActionButton label={`Retry ${which}…`} action={retryItems(chosen)} />}
       <ActionButton label={`Delete ${which}…`} action={deleteItems(chosen)} />
-    </div>
+    </>
   );
 }
 
 interface Props {
   readonly title: string;
   readonly name: string;
-  readonly state?: Chosen["state"];
+  readonly state?: Item["state"];
   /** The number of items in `state`, if it is known. */
   readonly count?: number;
   readonly group?: string;
   readonly tenant?: string;
 }
 
-function useItems({ title, count, ...filter }: Props, afterId: number) {
-  // The filter never changes for a mounted component, so the order of the hooks is constant.
-  const isSearch = (filter.group ?? filter.tenant) !== undefined;
-  const useList = isSearch ? useSlowRead<"queue.items"> : useRead<"queue.items">;
-  return useList("queue.items", { ...filter, limit: PAGE, afterId });
+/** Returns null if the user can change none of the listed items. */
+function chosenOf({ name, group, tenant, ...props }: Props, ids: readonly number[]): Chosen | null {
+  const state = props.state && purgedAs(props.state);
+  if (!state || !mayWork(name) || props.count === 0) return null;
+  if (ids.length > 0) return { name, group, tenant, state, ids, count: ids.length };
+  const count = (state !== "waiting" && props.count) || Number.POSITIVE_INFINITY;
+  return { name, group, tenant, state, ids: null, count };
 }
 
+type Start = Pick<ItemQuery, "after" | "afterId">;
+
 export function Items(props: Props) {
-  const { title, name, state, count = Number.POSITIVE_INFINITY, group, tenant } = props;
-  /** The last id of each earlier page. */
-  const [pages, setPages] = useState<readonly number[]>([]);
+  const { title, count: _, ...filter } = props;
+  // These states contain the failures, of which the latest matter most.
+  const [isNewest, setNewest] = useState(props.state === "dead" || props.state === "delayed");
+  /** The start of each page after the first. */
+  const [pages, setPages] = useState<readonly Start[]>([]);
   const [ticked, setTicked] = useState<readonly number[]>([]);
-  const reading = useItems(props, pages.at(-1) ?? 0);
-  const ids = ticked.filter(id => reading.result?.items.some(item => item.id === id));
-  const chosen =
-    state === undefined || !mayWork(name)
-      ? null
-      : ids.length > 0
-        ? { name, group, tenant, state, ids, count: ids.length }
-        : { name, group, tenant, state, ids: null, count };
-  const toggle = (id: number): void =>
-    setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id]);
+  const order = isNewest ? { newestFirst: true } : {};
+  const reading = useItemPage({ ...filter, ...order, ...pages.at(-1), limit: PAGE });
+  const { items = [], more = false, next } = reading.result ?? {};
+  const ids = ticked.filter(id => items.some(item => item.id === id));
+  const chosen = chosenOf(props, ids);
+  const checkbox = (id: number) =>
+    chosen !== null && (
+      <input
+        type="checkbox"
+        aria-label={`Select item ${id}`}
+        checked={ids.includes(id)}
+        onChange={() => setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id])}
+      />
+    );
+  const reverse = (): void => {
+    setNewest(!isNewest);
+    setPages([]);
+  };
+  const tools = (
+    <div class="buttons">
+      <button type="button" class="quiet" title="Reverse the order" onClick={reverse}>
+        {isNewest ? "Newest" : "Oldest"} first ⇅
+      </button>
+      {chosen !== null && <Bulk chosen={chosen} />}
+    </div>
+  );
+  const start = next === undefined ? { afterId: items.at(-1)?.id ?? 0 } : { after: next };
   return (
-    <Card title={title} aside={chosen !== null && <Bulk chosen={chosen} />}>
+    <Card title={title} aside={tools}>
       <Shown of={reading}>
-        {({ items, more }) => (
-          <>
-            {items.length === 0 ? (
-              <Empty>None.</Empty>
-            ) : (
-              <table>
-                {HEAD}
-                <tbody>
-                  {items.map(item => (
-                    <ItemRow key={item.id} name={name} item={item}>
-                      {chosen !== null && (
-                        <input
-                          type="checkbox"
-                          aria-label={`Select item ${item.id}`}
-                          checked={ids.includes(item.id)}
-                          onChange={() => toggle(item.id)}
-                        />
-                      )}
-                    </ItemRow>
-                  ))}
-                </tbody>
-              </table>
-            )}
-            <div class="buttons">
-              {pages.length > 0 && (
-                <button type="button" onClick={() => setPages(pages.slice(0, -1))}>
-                  Back
-                </button>
-              )}
-              {more && (
-                <button type="button" onClick={() => setPages([...pages, items.at(-1)?.id ?? 0])}>
-                  Next
-                </button>
-              )}
-            </div>
-          </>
-        )}
+        {() =>
+          items.length === 0 ? (
+            <Empty>None.</Empty>
+          ) : (
+            <ItemTable name={props.name} items={items} checkbox={checkbox} />
+          )
+        }
       </Shown>
+      <div class="buttons">
+        {pages.length > 0 && (
+          <button type="button" onClick={() => setPages(pages.slice(0, -1))}>
+            Back
+          </button>
+        )}
+        {more && (
+          <button type="button" onClick={() => setPages([...pages, start])}>
+            Next
+          </button>
+        )}
+      </div>
     </Card>
   );
 }

@@ -8,7 +8,7 @@ import { ElectionTable } from "./elections.js";
 import { JobTable } from "./jobs.js";
 import { LockTable, useLocks } from "./locks.js";
 import { PastProblems, Problems } from "./problems.js";
-import { QueueTable } from "./queues.js";
+import { QueueTable, useQueues } from "./queues.js";
 import { SetTable } from "./sets.js";
 
 const FEW = 8;
@@ -44,7 +44,7 @@ const First = () => (
 
 export function Overview() {
   const locks = useLocks({ limit: FEW });
-  const queues = useRead("queue.list", { limit: FEW, workers: true, onlyVisible: true });
+  const queues = useQueues({ limit: FEW });
   const jobs = useRead("job.list", { limit: FEW, runs: 12, onlyVisible: true });
   const elections = useRead("election.list", { limit: FEW });
   const sets = useRead("partition.list", { limit: FEW, onlyVisible: true }).result?.sets ?? [];

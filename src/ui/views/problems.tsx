@@ -81,7 +81,13 @@ function Counts({ findings, total }: Pick<WireResultOf<"diagnosis.list">, "findi
   );
 }
 
-const CurrentLine = ({ finding }: { readonly finding: Finding }) => (
+export const CurrentLine = ({
+  finding,
+  isOwnPage = false,
+}: {
+  readonly finding: Finding;
+  readonly isOwnPage?: boolean;
+}) => (
   <Line
     finding={finding}
     dot={DOTS[finding.severity]}
@@ -91,7 +97,7 @@ const CurrentLine = ({ finding }: { readonly finding: Finding }) => (
         : finding.sinceMs !== undefined && <Age ms={finding.sinceMs} />
     }
   >
-    <FindingBody finding={finding} isOwnPage={false} />
+    <FindingBody finding={finding} isOwnPage={isOwnPage} />
   </Line>
 );
 

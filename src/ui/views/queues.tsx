@@ -1,11 +1,22 @@
 /** The work queues with their workers. */
-import type { WireResultOf } from "holdfast-protocol";
-import { useRead } from "../live.js";
+import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
+import { useState } from "preact/hooks";
+import { type Reading, useRead } from "../live.js";
 import { Age, Empty, Named, Shown } from "../parts.js";
 import { countText, numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
 
 type Queues = WireResultOf<"queue.list">["queues"];
+
+/** Reads the visible queues with their workers, including the empty queues that are in use. */
+export function useQueues(params: WireParamsOf<"queue.list">): Reading<"queue.list"> {
+  // During an upgrade, the tab may fail over to a node of 0.10.0, which rejects `includeEmpty`.
+  const [isOld, setOld] = useState(false);
+  const empty = isOld ? {} : { includeEmpty: true };
+  const reading = useRead("queue.list", { ...params, workers: true, onlyVisible: true, ...empty });
+  if (!isOld && reading.error?.code === "UNKNOWN_FIELD") setOld(true);
+  return reading;
+}
 
 export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
   <table>
@@ -69,12 +80,7 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
 );
 
 export function QueuesView({ search }: { readonly search: string }) {
-  const reading = useRead("queue.list", {
-    limit: 200,
-    workers: true,
-    onlyVisible: true,
-    ...(search === "" ? {} : { prefix: search }),
-  });
+  const reading = useQueues({ limit: 200, ...(search === "" ? {} : { prefix: search }) });
   return (
     <>
       <ListHead view="queues" title="Queues" search={search} filter="Filter by prefix" />

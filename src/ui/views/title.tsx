@@ -8,8 +8,9 @@ import { useRead } from "../live.js";
 import { Description, Link, Shown, UserText } from "../parts.js";
 import { type List, listOf } from "../route.js";
 import type { Text } from "../words.js";
-import { Findings } from "./findings.js";
+import { Findings, keyOf } from "./findings.js";
 import { ITEM_STATES } from "./items.js";
+import { CurrentLine } from "./problems.js";
 
 /** The node's sentence about a queue uses the protocol's names of the item states. */
 const BLOCKED_ITEMS = /(The queue has [^()]* items? \([\w, ]*\d) blocked/;
@@ -52,12 +53,28 @@ export function DeclareButton({
   return <ActionButton label="What is normal…" action={declareNormal(kind, name, use?.expected)} />;
 }
 
-/** Shows the same explanation as `holdfast why NAME`. `tz` is the zone of a job. */
-export function Explained({ name, tz }: { readonly name: Text; readonly tz?: string | undefined }) {
+interface ExplainedProps {
+  readonly name: Text;
+  /** The zone of a job. */
+  readonly tz?: string | undefined;
+  /** Shows one line for each finding, which opens its details. */
+  readonly isBrief?: boolean;
+}
+
+/** Shows the same explanation as `holdfast why NAME`. */
+export function Explained({ name, tz, isBrief = false }: ExplainedProps) {
   return (
     <Shown of={useRead("diagnosis.explain", { name })}>
       {({ answer, findings, uses }) => {
         const own = findings.filter(({ kind }) => kind !== "member");
+        if (isBrief && own.length > 0)
+          return (
+            <ul class="card brief" aria-label="Findings">
+              {own.map(one => (
+                <CurrentLine key={keyOf(one)} finding={one} isOwnPage />
+              ))}
+            </ul>
+          );
         return own.length > 0 ? (
           <div class="card">
             <Findings findings={own} isOwnPage />

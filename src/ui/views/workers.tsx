@@ -1,7 +1,7 @@
-/** The recent successes and failures of a queue's workers. */
+/** The workers of a queue, and their recent successes and failures. */
 import type { WireResultOf } from "holdfast-protocol";
-import { Card, Owner, UserText } from "../parts.js";
-import { numberText } from "../words.js";
+import { Card, Empty, Owner, UserText } from "../parts.js";
+import { countText, numberText, shown } from "../words.js";
 
 type Worker = NonNullable<WireResultOf<"queue.inspect">["recentWorkers"]>[number];
 
@@ -27,21 +27,33 @@ const WorkerRow = ({ worker }: { readonly worker: Worker }) => (
   </tr>
 );
 
-export const RecentWorkers = ({ workers }: { readonly workers: readonly Worker[] }) => (
-  <Card title="Workers in the last 15 minutes">
-    <table>
-      <thead>
-        <tr>
-          <th>Worker</th>
-          <th class="n">Done</th>
-          <th class="n">Failed</th>
-        </tr>
-      </thead>
-      <tbody>
-        {workers.map((worker, at) => (
-          <WorkerRow key={at} worker={worker} />
-        ))}
-      </tbody>
-    </table>
-  </Card>
-);
+export function Workers({ queue }: { readonly queue: WireResultOf<"queue.inspect"> }) {
+  const { workers = [], workerCount = 0, recentWorkers = [] } = queue;
+  return (
+    <Card title="Workers in the last 15 minutes">
+      <p class="soft">
+        Now {countText(workerCount, "worker")}
+        {workers.length > 0 && ": "}
+        <UserText text={workers.map(shown).join(", ")} />
+      </p>
+      {recentWorkers.length === 0 ? (
+        <Empty>No attempt has ended.</Empty>
+      ) : (
+        <table>
+          <thead>
+            <tr>
+              <th>Worker</th>
+              <th class="n">Done</th>
+              <th class="n">Failed</th>
+            </tr>
+          </thead>
+          <tbody>
+            {recentWorkers.map((worker, at) => (
+              <WorkerRow key={at} worker={worker} />
+            ))}
+          </tbody>
+        </table>
+      )}
+    </Card>
+  );
+}
