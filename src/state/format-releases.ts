@@ -30,6 +30,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
   {
     format: 11,
     release: "0.11.0",
-    enables: ["Queue items can be debounced with the dedupe mode latest."],
+    enables: [
+      "Queue items can be debounced with the dedupe mode latest.",
+      "A purge can delete only the waiting items of a queue.",
+    ],
   },
 ];

@@ -86,6 +86,21 @@ it("exempts muted queues and declared waits from the alert about waiting items",
   expect(accepted()).toEqual([false, false, true, false]);
 });
 
+it("gives empty queues only the spare places in the gauges", () => {
+  const s = upgraded();
+  const client = s.client();
+  const measured = () => s.replicas[0]?.coordinator.queueMetrics().map(one => one.name) ?? [];
+  for (const name of ["a", "b"]) {
+    s.result(client.call("queue.push", { name, value: "" }));
+    s.result(client.call("queue.purge", { name }));
+  }
+  for (let at = 0; at < 99; at++)
+    s.result(client.call("queue.push", { name: `q${at}`, value: "" }));
+  expect([measured().length, measured().at(-1)]).toEqual([100, "a"]);
+  s.result(client.call("queue.push", { name: "z", value: "" }));
+  expect([measured().length, measured().at(-1)]).toEqual([100, "z"]);
+});
+
 describe("locks", () => {
   it("a holder that has stopped sending keep-alives, with its waiters", () => {
     const s = upgraded();
