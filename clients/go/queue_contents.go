@@ -125,7 +125,7 @@ func (p itemPage) isLastOrFilled() bool { return len(p.items) > 0 || p.next == "
 
 // placeAfter omits unused parameters, because older nodes reject them.
 func placeAfter(s Selection, cursor string, lastID int64) fields {
-	params := fields{"after": optionalText(cursor)}
+	params := fields{"cursor": optionalText(cursor)}
 	if s.newestFirst {
 		params["newestFirst"] = true
 	} else if cursor == "" {
@@ -330,9 +330,9 @@ func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) (itemP
 	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
 	params["tenant"] = optionalText(s.tenant)
 	var result struct {
-		Items []wireListedItem
-		More  bool
-		Next  string
+		Items  []wireListedItem
+		More   bool
+		Cursor string
 	}
 	if err := q.call(ctx, "queue.items", params, &result); err != nil {
 		return itemPage{}, err
@@ -341,5 +341,5 @@ func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) (itemP
 	for i, w := range result.Items {
 		items[i] = w.listed()
 	}
-	return itemPage{items, result.More, result.Next}, nil
+	return itemPage{items, result.More, result.Cursor}, nil
 }

@@ -19,8 +19,8 @@ async function searchPage(query: ItemQuery, signal: AbortSignal): Promise<Page> 
       { signal },
     );
     items.push(...page.items);
-    if (page.next === undefined || items.length === query.limit) return { ...page, items };
-    params = { ...rest, after: page.next };
+    if (page.cursor === undefined || items.length === query.limit) return { ...page, items };
+    params = { ...rest, cursor: page.cursor };
   }
 }
 

@@ -258,9 +258,13 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     [{ name: "q", group: "" }],
   ],
   "queue.items": [
-    [{ name: "q" }, { name: "q", state: "dead", afterId: 7, group: "g" }],
     [
-      { name: "q", state: "ready" },
+      { name: "q" },
+      { name: "q", state: "dead", afterId: 7, group: "g" },
+      { name: "q", state: "ready", newestFirst: true, cursor: "5-7" },
+    ],
+    [
+      { name: "q", state: "done" },
       { name: "q", group: "" },
     ],
   ],
@@ -268,11 +272,21 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   "queue.purge": [
     [
       { name: "q", state: "dead" },
+      { name: "q", state: "waiting", includeDelayed: true, group: "g", beforeId: 7 },
       { name: "q", by: "ana", why: "tests" },
     ],
     [{ name: "q", ids: [0] }],
   ],
-  "queue.find": [[{ name: "q", dedupeKey: "k" }], [{ name: "q" }, { name: "q", dedupeKey: "" }]],
+  "queue.find": [
+    [
+      { name: "q", dedupeKey: "k" },
+      { name: "q", id: 7 },
+    ],
+    [
+      { name: "q", id: 0 },
+      { name: "q", dedupeKey: "" },
+    ],
+  ],
   "queue.cancel": [
     [{ name: "q", dedupeKey: "k", includeRunning: true }],
     [{ name: "q" }, { name: "q", dedupeKey: "" }],

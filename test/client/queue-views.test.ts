@@ -66,7 +66,7 @@ test.each([
   ["queue.purge", { beforeId: 5 }, "beforeId requires"],
   ["queue.purge", { state: "ready" }, "state"],
   ["queue.items", { afterId: 1, newestFirst: true }, "afterId"],
-  ["queue.items", { after: "x" }, "after"],
+  ["queue.items", { cursor: "x" }, "cursor"],
   ["queue.find", {}, "either dedupeKey or id"],
   ["queue.find", { id: 1, dedupeKey: "k" }, "either dedupeKey or id"],
 ] as const)("%s rejects %j", async (operation, params, message) => {

@@ -1,4 +1,4 @@
-/** A purge of waiting items needs log format 11, and no older program takes it for another purge. */
+/** A purge of waiting items needs log format 11, and no older program misreads it. */
 import { createRequire } from "node:module";
 import { connect } from "holdfast-client";
 import { expect, onTestFinished, test } from "vitest";

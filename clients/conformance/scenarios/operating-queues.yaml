@@ -61,10 +61,10 @@
   steps:
     - { call: list, do: items, queue: q }
     - { request: first, op: queue.items, params: { state: ready, newestFirst: true }, absent: [afterId] }
-    - { answer: first, ok: { items: [{ id: 9, value: "0" }], more: true, next: 7-8 } }
-    - { request: second, op: queue.items, params: { state: ready, newestFirst: true, after: 7-8 }, absent: [afterId] }
-    - { answer: second, ok: { items: [], more: true, next: 7-5 } }
-    - { request: third, op: queue.items, params: { after: 7-5 } }
+    - { answer: first, ok: { items: [{ id: 9, value: "0" }], more: true, cursor: 7-8 } }
+    - { request: second, op: queue.items, params: { state: ready, newestFirst: true, cursor: 7-8 }, absent: [afterId] }
+    - { answer: second, ok: { items: [], more: true, cursor: 7-5 } }
+    - { request: third, op: queue.items, params: { cursor: 7-5 } }
     - { answer: third, ok: { items: [{ id: 3, value: "0" }], more: false } }
     - { result: list, ok: { value: "9 3" } }
 

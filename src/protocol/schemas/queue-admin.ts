@@ -276,7 +276,7 @@ export const QueueItemsParams = record({
     flag("Start with the last push or, with the state `dead`, with the item that died last."),
   ),
   afterId: Type.Optional(count("Start after this id. Used for pagination.")),
-  after: Type.Optional(cursor("The `next` of the previous page of the same listing.")),
+  cursor: Type.Optional(cursor("The `cursor` of the previous page of the same listing.")),
   limit: Type.Optional(Limit),
   consistency: Type.Optional(Consistency),
 });
@@ -320,9 +320,9 @@ export const ListedItem = record({
 export const QueueItemsResult = record({
   items: Type.Array(ListedItem),
   more: flag("Whether more results may be available."),
-  next: Type.Optional(
+  cursor: Type.Optional(
     cursor(
-      "If present, pass it as `after` to get the next page. The search of one call is limited, so a page with `next` can be short or empty.",
+      "If present, pass it to get the next page. The search of one call is limited, so a page with a cursor can be short or empty.",
     ),
   ),
 });

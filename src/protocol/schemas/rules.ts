@@ -200,9 +200,9 @@ export const pushRule: Rule = params => {
   return null;
 };
 
-export const itemsRule: Rule = ({ afterId, after, newestFirst }) =>
-  afterId !== undefined && (after !== undefined || newestFirst === true)
-    ? invalid("afterId", "afterId cannot be combined with after or newestFirst; use after")
+export const itemsRule: Rule = ({ afterId, cursor, newestFirst }) =>
+  afterId !== undefined && (cursor !== undefined || newestFirst === true)
+    ? invalid("afterId", "afterId cannot be combined with cursor or newestFirst; use cursor")
     : null;
 
 export const findItemRule: Rule = ({ id, dedupeKey }) =>

@@ -7,7 +7,7 @@
  *     the first batch deletes D and C; if A finishes now, B runs as it would without the purge
  *     had the batch deleted B and C, then D would run
  *
- * The batches go through the queue by descending id, so a purge also finishes while pushes continue.
+ * The batches go through the queue by descending id, so a purge finishes even if pushes continue.
  */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";

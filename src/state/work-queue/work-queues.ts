@@ -234,7 +234,7 @@ export class WorkQueues {
     else this[only].scan(from, to, key => visit(this.items.get(key) as QueueItem));
   }
 
-  /** Like `scanItems`, from the id below `beforeId` downwards. With 0, it starts at the last item. */
+  /** Like `scanItems`, from the id below `beforeId` downwards. 0 starts at the last item. */
   scanItemsBackward(
     { number }: WorkQueue,
     only: "delayed" | null,

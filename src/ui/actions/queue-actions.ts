@@ -68,7 +68,7 @@ export interface Chosen {
   readonly count: number;
 }
 
-/** Returns the selection that deletes an item only while it is in this state, or null if it runs. */
+/** Returns the selection that deletes an item only in this state, or null for a running item. */
 export const purgedAs = (state: Item["state"]): Chosen["state"] | null =>
   state === "claimed" ? null : state === "ready" || state === "blocked" ? "waiting" : state;
 

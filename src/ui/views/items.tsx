@@ -184,7 +184,7 @@ function chosenOf({ name, group, tenant, ...props }: Props, ids: readonly number
   return { name, group, tenant, state, ids: null, count };
 }
 
-type Start = Pick<ItemQuery, "after" | "afterId">;
+type Start = Pick<ItemQuery, "cursor" | "afterId">;
 
 export function Items(props: Props) {
   const { title, count: _, ...filter } = props;
@@ -195,7 +195,7 @@ export function Items(props: Props) {
   const [ticked, setTicked] = useState<readonly number[]>([]);
   const order = isNewest ? { newestFirst: true } : {};
   const reading = useItemPage({ ...filter, ...order, ...pages.at(-1), limit: PAGE });
-  const { items = [], more = false, next } = reading.result ?? {};
+  const { items = [], more = false, cursor } = reading.result ?? {};
   const ids = ticked.filter(id => items.some(item => item.id === id));
   const chosen = chosenOf(props, ids);
   const checkbox = (id: number) =>
@@ -219,7 +219,7 @@ export function Items(props: Props) {
       {chosen !== null && <Bulk chosen={chosen} />}
     </div>
   );
-  const start = next === undefined ? { afterId: items.at(-1)?.id ?? 0 } : { after: next };
+  const start = cursor === undefined ? { afterId: items.at(-1)?.id ?? 0 } : { cursor };
   return (
     <Card title={title} aside={tools}>
       <Shown of={reading}>

@@ -131,7 +131,7 @@ export class QueueContents {
       );
       const last = items.at(-1);
       if (last !== undefined) yield items;
-      if (ok.next !== undefined) place = { after: ok.next };
+      if (ok.cursor !== undefined) place = { cursor: ok.cursor };
       else if (ok.more === true && last !== undefined) place = { afterId: last.id };
       else return;
     }

@@ -34,8 +34,8 @@ type Group = ResultOf<"queue.groups">["groups"][number];
  * Clients of release 0.10.0 stop at an empty page, so a call that they can make searches until its
  * page is full. Other calls get a cursor.
  */
-const usesCursor = ({ state, newestFirst, after }: ParamsOf<"queue.items">): boolean =>
-  isSearchedState(state) || newestFirst === true || after !== undefined;
+const usesCursor = ({ state, newestFirst, cursor }: ParamsOf<"queue.items">): boolean =>
+  isSearchedState(state) || newestFirst === true || cursor !== undefined;
 
 export const items: Handler<"queue.items"> = (call, params) => {
   const isSearch = (params.group ?? params.tenant) !== undefined || isSearchedState(params.state);
@@ -49,18 +49,18 @@ function* pageOfItems({
   core,
   params,
 }: PendingCall<"queue.items">): Generator<void, ResultOf<"queue.items"> | Refusal, undefined> {
-  const { name, state: only, newestFirst = false, limit = DEFAULT_ITEMS, after } = params;
+  const { name, state: only, newestFirst = false, limit = DEFAULT_ITEMS, cursor } = params;
   const { state } = core.machine;
   const part = partOf(state, params);
   if (part === null) return NO_TENANT_LABEL;
 
-  const [afterMs = 0, afterId = params.afterId ?? 0] = after?.split("-").map(Number) ?? [];
+  const [afterMs = 0, afterId = params.afterId ?? 0] = cursor?.split("-").map(Number) ?? [];
   const hasCursor = usesCursor(params);
   const maxSteps = hasCursor ? MAX_STEPS : Number.POSITIVE_INFINITY;
   const query = { name, ...part, only, newestFirst, afterId, afterMs, limit, maxSteps };
   const { items, more, next } = yield* searchItems(state, query);
-  const cursor = hasCursor && next !== undefined ? { next: `${next.sinceMs}-${next.id}` } : {};
-  return { items: items.map(itemViewer(core, name)), more, ...cursor };
+  const place = hasCursor && next !== undefined ? { cursor: `${next.sinceMs}-${next.id}` } : {};
+  return { items: items.map(itemViewer(core, name)), more, ...place };
 }
 
 export const find = reading<"queue.find">(({ core }, { name, id = 0, dedupeKey }) => {

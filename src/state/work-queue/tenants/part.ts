@@ -3,7 +3,7 @@ import type { Refusal } from "../../command/result.js";
 import type { ReadonlyState } from "../../replicated-state.js";
 import type { ItemPart } from "../item.js";
 
-/** An empty result would suggest that the tenant has no items, although labelled items may exist. */
+/** An empty result would suggest that the tenant has no items, although some may be labelled. */
 export const NO_TENANT_LABEL: Refusal = {
   kind: "refused",
   code: "INVALID_PARAMETER",

@@ -400,8 +400,8 @@ class Queue(HidesInternals, Generic[V]):
             params = {"name": self.name, **only, **place}
             ok = await self._context.request("queue.items", params, timeout)
             yield ok["items"]
-            if "next" in ok:
-                place = {"after": ok["next"]}
+            if "cursor" in ok:
+                place = {"cursor": ok["cursor"]}
             elif ok.get("more") and ok["items"]:
                 place = {"afterId": ok["items"][-1]["id"]}
             else:

@@ -135,8 +135,8 @@ final class QueueContents {
   /** Returns null after the last page. A page with a cursor can be empty. */
   private Fields pageAfter(Fields params, Fields page) {
     List<Fields> items = page.objects("items");
-    if (page.has("next")) {
-      return list(params.with("after", page.text("next")));
+    if (page.has("cursor")) {
+      return list(params.with("cursor", page.text("cursor")));
     }
     return page.flag("more") && !items.isEmpty()
         ? list(params.with("afterId", items.get(items.size() - 1).number("id")))
@@ -149,7 +149,7 @@ final class QueueContents {
       Fields response = list(selection.filter.with("afterId", wanted - 1).with("limit", 1));
       Page page = Page.of(response, "items");
       if (page.entries().isEmpty()) {
-        wanted = response.has("next") ? selection.ids.higher(wanted) : null;
+        wanted = response.has("cursor") ? selection.ids.higher(wanted) : null;
         continue;
       }
       long found = page.entries().get(0).number("id");
