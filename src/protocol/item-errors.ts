@@ -15,5 +15,7 @@ export const withoutStack = (error: string): string => error.split(STACK_MARKER,
  */
 export function errorSummary(error: string): string {
   const summary = withoutStack(error);
-  return summary === error ? error : maskSecrets(summary);
+  // A node without room keeps only the start of an error, which cuts the marker off.
+  const hasDetails = summary !== error || /; caused by .*\.\.\.$/s.test(error);
+  return hasDetails ? maskSecrets(summary) : error;
 }

@@ -1,9 +1,10 @@
 /** The error that a worker with `errorDetails` stores. */
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
-import { STACK_MARKER } from "holdfast-protocol";
+import { errorSummary, STACK_MARKER } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import { errorDetails } from "../../clients/typescript/core/queue/error-details.js";
+import { shortened } from "../../src/state/budget/room.js";
 
 const summaryOf = (error: unknown) => errorDetails(error).split(STACK_MARKER)[0];
 class BillingError extends Error {}
@@ -35,7 +36,7 @@ test("the summary names types, codes and causes", () => {
     "TypeError: other realm",
     "Error: again",
     "Error: e5; caused by Error: e4; caused by Error: e3; caused by Error: connect ECONNREFUSED",
-    '{"status":500}',
+    "Object",
     "text",
     "undefined",
   ]);
@@ -47,6 +48,11 @@ test("the frames show where the error and its root cause were thrown", () => {
   expect(errorDetails(importOrders()).split(STACK_MARKER)[1]).toMatch(
     /^at importOrders .*\n(at .*\n)*caused by SyntaxError\nat parseOrder \(.*error-details/,
   );
+});
+
+test("an error that a full node has shortened is still masked", () => {
+  const error = new Error("sync", { cause: new Error("redis://app:hunter2@db is down") });
+  expect(errorSummary(shortened(errorDetails(error)))).toContain("app:***@db");
 });
 
 test("any error fits, and keeps its marker and its root cause", () => {

@@ -39,6 +39,32 @@ test("items are listed by state and order, read by id, and purged while others r
   await running!.ack();
 });
 
+test("a tenant or ids limit a purge of waiting items", async () => {
+  const hf = (await begin()).connect();
+  const queue = hf.queue<string>("q");
+  await queue.configureTenants({ label: "tenant" });
+  const pushed = await queue.pushAll(
+    [..."abc"].map(value => ({ value, labels: { tenant: value } })),
+  );
+  await queue.purge("waiting", { tenant: "a" });
+  await hf.call("queue.purge", { name: "q", state: "waiting", ids: [pushed[1]!.id] });
+  expect(await textsOf(queue.items())).toBe('"c"');
+});
+
+test("the pages of dead items follow the order of their deaths", async () => {
+  const cluster = await begin();
+  const hf = cluster.connect();
+  await hf.queue("q").pushAll([1, 2, 3].map(value => ({ value })));
+  for (const item of (await hf.queue("q").claim({ limit: 3 })).toReversed()) {
+    await cluster.advance(10);
+    await item.nack({ outcome: "dead" });
+  }
+  const query = { name: "q", state: "dead", newestFirst: true, limit: 2 } as const;
+  const { items, cursor = "" } = await hf.call("queue.items", query);
+  const rest = await hf.call("queue.items", { ...query, cursor });
+  expect([...items, ...rest.items].map(({ value }) => value).join("")).toBe("123");
+});
+
 test("a ready item is found and purged behind a long run of delayed items", async () => {
   const hf = (await begin({ nodes: 1 })).connect();
   const queue = hf.queue<number>("q");

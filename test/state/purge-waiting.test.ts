@@ -105,7 +105,7 @@ test("a batch examines a limited number of items", () => {
   expect(purge(queue, { beforeId })).toMatchObject({ count: 1, beforeId: 0 });
 });
 
-test("a purge finishes although pushes continue", () => {
+test("a purge finishes although pushes without a group continue", () => {
   const queue = new Queue();
   for (const _ of [1, 2]) queue.push(many(1_000, "-old"));
   const { beforeId } = purge(queue);

@@ -74,16 +74,22 @@ test("a small command is not refused because of the refused commands before it",
   ]);
 });
 
-test("purges beyond the budget of their entry are refused without listing the items", () => {
-  const driver = filled();
-  const items = Array.from({ length: 100 }, () => ({ value: "" }));
-  for (let i = 0; i < 5; i++) driver.do({ kind: "queue.push", name: "q", items });
-  const wasteful = { command: txn([{ op: "delete", span }, FAILING]) };
-  const purge = { command: { kind: "queue.purge", name: "q", ids: [], onlyDead: false } as const };
-  const steps = [wasteful, wasteful, ...Array.from({ length: COPIES }, () => purge)];
-  expect(visits(() => driver.apply(...steps))).toBeLessThan(MAX_WORK);
-  expect(viewWorkQueue(driver.machine.state, "q").counts.ready).toBe(500);
-});
+test.each([
+  { kind: "queue.purge", name: "q", ids: [], onlyDead: false },
+  { kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0 },
+] as const)(
+  "$kind beyond the budget of its entry is refused without listing the items",
+  command => {
+    const driver = filled();
+    const items = Array.from({ length: 100 }, () => ({ value: "" }));
+    for (let i = 0; i < 5; i++) driver.do({ kind: "queue.push", name: "q", items });
+    const wasteful = { command: txn([{ op: "delete", span }, FAILING]) };
+    const purge = { command };
+    const steps = [wasteful, wasteful, ...Array.from({ length: COPIES }, () => purge)];
+    expect(visits(() => driver.apply(...steps))).toBeLessThan(MAX_WORK);
+    expect(viewWorkQueue(driver.machine.state, "q").counts.ready).toBe(500);
+  },
+);
 
 test("invalid requests to all holders of a semaphore count against the budget", () => {
   const driver = new Driver();

@@ -262,6 +262,7 @@ describe("in a state that keys have filled", () => {
       txn({ op: "delete", span: { key: "a" } }),
       { kind: "queue.cancel", name: "q", dedupeKey: "5" },
       { kind: "queue.dropKeys", name: "q" },
+      { kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0 },
       { kind: "queue.purge", name: "q", ids: [], onlyDead: false },
       { kind: "lease.revoke", lease: LEASE },
     ];
@@ -304,6 +305,13 @@ describe("in a state that keys have filled", () => {
     world.fill();
     const cancel: Command = { kind: "queue.cancel", name: "q", dedupeKey: key };
     for (let n = 0; n < 500; n++) world.do(cancel, { key: `${n}`, fingerprint: "f" });
+    expect(world.size).toBeLessThan(LIMIT + RESERVE / 4 + 1_000);
+  });
+
+  test("purges that find no waiting item cannot use up the reserve", () => {
+    const world = new World().fill();
+    const purge: Command = { kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0 };
+    for (let n = 0; n < 500; n++) world.do(purge, { key: `${n}`, fingerprint: "f" });
     expect(world.size).toBeLessThan(LIMIT + RESERVE / 4 + 1_000);
   });
 

@@ -38,6 +38,7 @@ const PURPOSES: { readonly [Kind in Command["kind"]]?: Purpose } = {
   "queue.dropKeys": "cleanup",
   "queue.nack": "cleanup",
   "queue.purge": "cleanup",
+  "queue.purgeWaiting": "cleanup",
   "sequence.drop": "cleanup",
   "sequence.dropKeys": "cleanup",
   "slot.finish": "cleanup",
@@ -83,6 +84,8 @@ export function foundNothing(command: Command, result: CommandResult | TxnStepRe
       return !result.revoked;
     case "itemCancelled":
       return result.outcome === "notFound" || result.outcome === "running";
+    case "waitingPurged":
+      return result.count === 0;
     case "itemsChanged":
       // Forgetting a job reports only the number of its runs.
       return command.kind === "queue.purge" && result.count === 0;

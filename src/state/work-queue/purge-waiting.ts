@@ -7,7 +7,8 @@
  *     the first batch deletes D and C; if A finishes now, B runs as it would without the purge
  *     had the batch deleted B and C, then D would run
  *
- * The batches go through the queue by descending id, so a purge finishes even if pushes continue.
+ * The batches go through the queue by descending id. Later pushes therefore prolong a purge only if
+ * they join the back of a group that the purge has yet to empty.
  */
 import type { CommandOf } from "../command/command.js";
 import { type CommandResult, refuse } from "../command/result.js";

@@ -2,7 +2,7 @@
 
 import { pushedItems, sequenceKey } from "../random/steps.js";
 import type { Subjects } from "../random/subjects.js";
-import { LEASE, type PermissionCases, type Recipes } from "./example.js";
+import { ADMIN, LEASE, type PermissionCases, type Recipes } from "./example.js";
 
 type Kind =
   | keyof typeof import("../../../src/state/work-queue/declarations.js").QUEUE
@@ -210,6 +210,9 @@ export const queuePermissions = (): PermissionCases<Kind> => ({
   "queue.purge": [[{ kind: "queue.purge", name: "q", ids: [], onlyDead: true }, "write"]],
   "queue.purgeWaiting": [
     [{ kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0 }, "write"],
+    // These need both `write` and `read`.
+    [{ kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0, group: "g" }, ADMIN],
+    [{ kind: "queue.purgeWaiting", name: "q", ids: [], beforeId: 0, tenant: "a" }, ADMIN],
   ],
   "sequence.next": [
     [{ kind: "sequence.next", name: "s", count: 1 }, "append write"],

@@ -7,6 +7,7 @@ const FRAME_BYTES = 200;
 /** A longer chain keeps its first errors and its root cause. */
 const SHOWN_ERRORS = 4;
 const MAX_DEPTH = 16;
+const MAX_STACK_LENGTH = 4_096;
 const CAUSED_BY = "; caused by ";
 
 /** The fields are read from any object, because an error may come from another realm. */
@@ -49,7 +50,8 @@ function summaryOf(chain: readonly Thrown[]): string {
     const title = code === "" || message.includes(code) ? type : `${type} [${code}]`.trim();
     // A wrapper often repeats the message of its cause.
     const parts = [title, summary.includes(message) ? "" : message].filter(part => part !== "");
-    const text = parts.join(": ") || message || JSON.stringify(error);
+    // The fields of a plain object stay out, because the summary reaches notifications.
+    const text = parts.join(": ") || message || "Object";
     const share = (SUMMARY_BYTES - sizeOf(summary)) / (chain.length - at);
     summary += textWithin(`${at === 0 ? "" : CAUSED_BY}${text}`, share);
   });
@@ -59,7 +61,7 @@ function summaryOf(chain: readonly Thrown[]): string {
 /** Returns the first frames that fit into `bytes`, each followed by a line feed. */
 function framesOf({ stack, message }: Thrown, bytes: number): string {
   // V8 starts the stack with the message, which may itself contain frames.
-  const rest = textIn(stack).replace(textIn(message), "");
+  const rest = textIn(stack).replace(textIn(message), "").slice(0, MAX_STACK_LENGTH);
   let frames = "";
   for (const [frame] of rest.matchAll(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm)) {
     const line = `${textWithin(frame, FRAME_BYTES)}\n`;

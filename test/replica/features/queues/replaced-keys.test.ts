@@ -90,9 +90,9 @@ test("failures add up if a key is pushed during every run", () => {
   everyMinute(4, () => {
     const claimed = claim();
     push();
-    t.do("queue.nack", { ...claimed, error: "HTTP 401" });
+    t.do("queue.nack", { ...claimed, error: "HTTP 401\n--- stack ---\nat sync" });
   });
-  expect(warnings()).toMatchObject([{ cause: expect.stringMatching(/keep failing.*HTTP 401/) }]);
+  expect(warnings()).toMatchObject([{ cause: expect.stringMatching(/keep failing.*HTTP 401"/) }]);
 });
 
 test("a key that is marked as dead is reported through a push, for a day", () => {

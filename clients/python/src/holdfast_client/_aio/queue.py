@@ -231,7 +231,7 @@ class Queue(HidesInternals, Generic[V]):
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
 
         With `error_details`, a failed item also stores the causes and the first stack frames of its
-        exception. Older nodes than 0.11.0 quote the frames in findings.
+        exception. Nodes older than 0.11.0 quote the frames in findings.
         """
         reject_generator("handle", handle)
         pause = longest_pause(max_pause, until_empty=until_empty)

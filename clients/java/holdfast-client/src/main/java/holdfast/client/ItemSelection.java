@@ -122,14 +122,14 @@ public final class ItemSelection {
     return new ItemSelection(filter.with("includeDelayed", true), ids, isNewestFirst);
   }
 
-  /** Rejects a selection that the method cannot apply. */
+  /** Rejects a selection that the method cannot apply. A change must keep the order of groups. */
   ItemSelection checkedFor(String method, List<String> states) {
     String state = filter.text("state");
     if (!state.isEmpty() && !states.contains(state)) {
       throw new IllegalArgumentException(
           method + " cannot select " + state + " items, but only " + states);
     }
-    return checkedForListing();
+    return new ItemSelection(filter, ids, false).checkedForListing();
   }
 
   ItemSelection checkedForListing() {

@@ -57,6 +57,19 @@ class QueueViewsTest extends QueueFixture {
     assertThat(queue.purge(waiting().includeDelayed(), "")).isEqualTo(41_001);
   }
 
+  @Test
+  void requeuesAGroupInItsOrderWhateverTheOrderOfTheListing() {
+    for (String value : List.of("1", "2")) {
+      queue.push(value, PushOption.group("g"));
+      Object token = post("queue.claim", "{'name':'NAME','ttlMs':60000}").get("items.0.token");
+      post("queue.nack", "{'name':'NAME','outcome':'dead','token':" + token + "}");
+    }
+    ItemSelection dead = ItemSelection.dead().newestFirst();
+    assertThat(values(dead)).isEqualTo("21");
+    assertThat(queue.requeue(dead)).isEqualTo(2);
+    assertThat(values(ItemSelection.ready())).isEqualTo("1");
+  }
+
   private static int descend(int depth) {
     return depth == 0 ? Integer.parseInt("x") : descend(depth - 1);
   }
