@@ -68,15 +68,25 @@ const withoutUnusedClasses = {
       : null,
 };
 
+/** The web UI neither pushes nor claims items, and does not turn discovery on. */
+const STUBS = [
+  { path: "/core/queue/json-codec.ts", name: "jsonCodec" },
+  { path: "/core/connection/address-rules.ts", name: "parseDiscover" },
+];
+
 /**
- * Empties the default codec of queues, because the web UI neither pushes nor claims items.
+ * Makes those functions return null.
  * @type {import("vite").Plugin}
  */
-const withoutJsonCodec = {
-  name: "without-json-codec",
+const withStubs = {
+  name: "with-stubs",
   enforce: "pre",
-  transform: (_code, id) =>
-    id.endsWith("/core/queue/json-codec.ts") ? "export const jsonCodec = () => null;" : null,
+  transform: (code, id) => {
+    const name = STUBS.find(({ path }) => id.endsWith(path))?.name;
+    if (name === undefined) return null;
+    const rest = code.replace(new RegExp(`export (function|const) ${name}\\b`), "$1 unused");
+    return `${rest}\nexport const ${name} = () => null;`;
+  },
 };
 
 /** @param {string} root */
@@ -90,7 +100,7 @@ export async function makePage(root) {
     root,
     configFile: false,
     logLevel: "warn",
-    plugins: [withoutErrorTexts, withoutUnusedClasses, withoutJsonCodec],
+    plugins: [withoutErrorTexts, withoutUnusedClasses, withStubs],
     resolve: {
       conditions: ["holdfast-source", "module", "browser", "production"],
       alias: [
@@ -117,8 +127,11 @@ export async function makePage(root) {
     writeFileSync(join(output, `${name}.gz`), gzipSync(content, { level: 9 }));
   for (const file of files) pack(file.fileName, file.type === "chunk" ? file.code : file.source);
   const plain = (/** @type {string} */ name) => readFileSync(join(source, name), "utf8");
-  // Strip comments and indentation.
+  // Strip comments, indentation and the spaces around punctuation.
   const styles = STYLES.map(plain).join("");
-  pack("page.css", styles.replace(/\/\*.*?\*\/|^\s+/gms, ""));
+  pack(
+    "page.css",
+    styles.replace(/\/\*.*?\*\/|^\s+/gms, "").replace(/ (?=\{)|(?<=[{};,])\n|(?<=:) /g, ""),
+  );
   for (const name of ["page.html", "icon.svg"]) pack(name, plain(name));
 }

@@ -47,19 +47,23 @@ func errorDetails(err error) string {
 	chain := causesOf(err)
 	details := ""
 	for i, one := range chain {
-		text, message := fmt.Sprintf("%T", one), one.Error()
+		kind, message := fmt.Sprintf("%T", one), one.Error()
 		if panicked, ok := one.(*panicError); ok {
-			text, message = "panic", fmt.Sprint(panicked.value)
+			kind, message = "panic", fmt.Sprint(panicked.value)
+		}
+		var parts []string
+		if !strings.HasPrefix(kind, "*errors.") && !strings.HasPrefix(kind, "*fmt.") {
+			parts = append(parts, kind) // The types of errors.New and fmt.Errorf say nothing.
 		}
 		// A wrapper usually repeats the message of its cause.
-		message = strings.Join(strings.Fields(cutText(message, summaryBytes)), " ")
-		if !strings.Contains(details, message) {
-			text += ": " + message
+		if message = strings.Join(strings.Fields(message), " "); !strings.Contains(details, message) {
+			parts = append(parts, message)
 		}
-		if i > 0 {
+		text := strings.Join(parts, ": ")
+		if i > 0 && text != "" {
 			text = "; caused by " + text
 		}
-		details += cutText(text, (summaryBytes-len(details))/(len(chain)-i))
+		details += clipped(text, (summaryBytes-len(details))/(len(chain)-i))
 	}
 	details += stackMarker
 	if panicked := (*panicError)(nil); errors.As(err, &panicked) {
@@ -71,6 +75,16 @@ func errorDetails(err error) string {
 		}
 	}
 	return details
+}
+
+// clipped cuts out the middle, because a long message often ends with its reason.
+func clipped(text string, limit int) string {
+	const gap = " ... "
+	if text = strings.ToValidUTF8(text, "\uFFFD"); len(text) <= limit {
+		return text
+	}
+	half := (limit - len(gap)) / 2
+	return strings.ToValidUTF8(text[:half]+gap+text[len(text)-half:], "")
 }
 
 // causesOf leaves out the wrappers that only tell the worker what to do.

@@ -62,8 +62,8 @@ func TestAFailedItemHasItsCausesAndFramesOnRequest(t *testing.T) {
 	pushed := must(queue.PushAll(ctx, []int{0, 1, 2, 3}))
 	check(queue.Work(ctx, handle, UntilEmpty(), ErrorDetails()))
 	for i, pattern := range []string{
-		`^\*fmt.wrapError: import: open a: file does not exist; caused by \*fs.PathError; caused by \*errors.errorString\n--- stack ---\n$`,
-		`^\*errors.joinError: a b; caused by \*errors.errorString\n`,
+		`^import: open a: file does not exist; caused by \*fs.PathError\n--- stack ---\n$`,
+		`^a b\n--- stack`,
 		`^wraps nil$`,
 		`^panic: runtime error: index out of range .*\n--- stack ---\nat .*OnRequest.func1 \(.*queue_views_test.go:\d+\)\n`,
 	} {

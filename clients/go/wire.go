@@ -232,11 +232,6 @@ func textWithin(text string, limit int) any {
 	if text == "" {
 		return nil
 	}
-	return cutText(text, limit)
-}
-
-// cutText returns valid UTF-8 of at most limit bytes.
-func cutText(text string, limit int) string {
 	text = strings.ToValidUTF8(text, "\uFFFD")
 	return strings.ToValidUTF8(text[:min(len(text), limit)], "")
 }

@@ -24,7 +24,7 @@ export {
 export { failedHoldProgress, failingProgress, failureIn, holdErrorIn } from "./failing-progress.js";
 export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
-export { errorSummary, STACK_MARKER, withoutStack } from "./item-errors.js";
+export { errorSummary, STACK_MARKER, withoutEmptyStack, withoutStack } from "./item-errors.js";
 export { LIMITS } from "./limits.js";
 export { lockOfKey } from "./lock-keys.js";
 export { applyMask } from "./mask.js";

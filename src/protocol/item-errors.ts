@@ -9,6 +9,10 @@ export const STACK_MARKER = "\n--- stack ---\n";
 /** Returns an error without the marker unchanged, even if it has several lines. */
 export const withoutStack = (error: string): string => error.split(STACK_MARKER, 1)[0] ?? "";
 
+/** Returns the error without a marker that no frames follow. */
+export const withoutEmptyStack = (error: string): string =>
+  error.endsWith(STACK_MARKER) ? withoutStack(error) : error;
+
 /**
  * Returns the error for readers who may not read items. The details of an error lose their frames,
  * and the secrets that its causes may contain.

@@ -153,8 +153,26 @@ test("the pages follow the order, which can be reversed", async () => {
   await press("Next");
   await page.until("the second page", `!${text(".item-rows")}.includes("late")`);
   await shows(".item-rows tbody tr", "fetch failed");
+  const secondPage = await page.evaluate<string>(text(".item-rows .id"));
+  await click(".item-rows .id a");
+  await shows(".facts", "dead");
+  await page.evaluate("history.back()");
+  await shows(".item-rows .id", secondPage);
   await press("Newest first ⇅");
   await shows(".item-rows tbody tr:nth-child(2)", '"normal-0"');
+});
+
+test("one click shows a failure that is waiting for its retry among scheduled items", async () => {
+  const queue = hf.queue("retries");
+  await queue.configure({ retryMs: 600_000 });
+  await queue.pushAll(
+    Array.from({ length: 41 }, (_, n) => ({ value: n, delayMs: n === 20 ? 0 : 600_000 })),
+  );
+  await queue.work(convertDocument, { untilEmpty: true, errorDetails: true, onError() {} });
+  await open("?queue=retries");
+  await shows(".last-failure", "conversion failed");
+  await click(".last-failure a");
+  await shows("pre.bad", "at convertDocument");
 });
 
 test("waiting items can be deleted, and running items stay", async () => {

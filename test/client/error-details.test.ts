@@ -50,6 +50,15 @@ test("the frames show where the error and its root cause were thrown", () => {
   );
 });
 
+test("a long message keeps its end, and the frames of the installed client are left out", () => {
+  const error = new Error(`Invalid query: ${"x".repeat(900)} Unique constraint failed`);
+  error.stack =
+    "Error\n  at a (/app/node_modules/holdfast-client/index.js:1:1)\n  at b (/app/b.js:1:1)";
+  expect(errorDetails(error)).toMatch(
+    /^Error: Invalid query: x+ \.\.\. x+ Unique constraint failed\n--- stack ---\nat b [^\n]*\n$/,
+  );
+});
+
 test("an error that a full node has shortened is still masked", () => {
   const error = new Error("sync", { cause: new Error("redis://app:hunter2@db is down") });
   expect(errorSummary(shortened(errorDetails(error)))).toContain("app:***@db");

@@ -66,7 +66,11 @@ test("get shows the last lines of a failed command, and the table leaves them ou
   expect(out).toContain("Last error:\n  CMD exited with 65: no such file\n  --- stack ---\n  18");
   expect(out).toContain("  2000\n  password=***\n  no such file\nValue:\n  one\n  ?[2Jtwo\n");
   expect((await queue("items imports")).out).not.toContain("stack");
+  expect((await queue("inspect imports")).out).toMatch(
+    new RegExp(`Last failure: item ${id}, .* ago: CMD exited with 65: no such file\n`),
+  );
   await post("purge", { name: "imports" });
+  expect((await queue("inspect imports")).out).not.toContain("Last failure");
   expect(await queue(`get imports ${id} --json`)).toMatchObject({ code: 1, out: "null\n" });
 });
 

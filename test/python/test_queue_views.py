@@ -70,4 +70,6 @@ def test_any_exception_fits():
     root.__cause__ = error
     details = error_details(error)
     assert len(details.encode()) <= 1024
+    assert error_details(ValueError("x" * 900 + " reason")).count("x ... x") == 1
+    assert "x reason\n" in error_details(ValueError("x" * 900 + " reason"))
     assert details.endswith("; caused by Faulty\n--- stack ---\n")

@@ -44,7 +44,7 @@
     - { request: second, op: queue.claim }
     - { untold: queue.ack }
 
-- name: the details of an error keep their marker, even if the message is too long
+- name: the details of an error keep their marker and both ends of the message, even if it is too long
   why: a node finds the stack frames by the marker, and leaves them out of findings
   hold: [queue.claim, queue.nack]
   steps:
@@ -53,7 +53,13 @@
     - { answer: first, items: [{ token: 7 }] }
     - { told: worker, event: run }
     - { call: throws, do: finish, of: worker, error: €, repeat: 1000 }
-    - { request: nack, op: queue.nack, params: { token: 7 }, contains: { error: "€\n--- stack ---\n" } }
+    - { request: nack, op: queue.nack, params: { token: 7 }, contains: { error: "€ ... €" } }
+    - { answer: nack }
+    - { request: second, op: queue.claim }
+    - { answer: second, items: [{ token: 8 }] }
+    - { told: worker, event: run, token: 8 }
+    - { call: again, do: finish, of: worker, error: €, repeat: 1000 }
+    - { request: next, op: queue.nack, params: { token: 8 }, contains: { error: "€\n--- stack ---\n" } }
 
 - name: a queue worker fails the attempt at an item that it cannot decode, and continues
   why: during a deployment, a newer worker may be able to decode the item

@@ -229,7 +229,7 @@ function choiceProblem(ids: readonly number[], options: PurgeOptions): string | 
     return "use --include-delayed with --waiting";
   return selections + Math.sign(ids.length) === 1
     ? null
-    : "specify exactly one of item IDs, --dead and --all, or use --waiting alone";
+    : "specify exactly one of item IDs, --waiting, --dead and --all";
 }
 
 const queuesBelow = (client: Client, prefix: string): Promise<string[]> =>

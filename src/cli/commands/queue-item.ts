@@ -1,7 +1,7 @@
 /** `queue get` shows one item with its whole error and value. */
 import type { Command } from "commander";
 import { getItem, type StoredItem } from "holdfast-client";
-import { formatDuration } from "holdfast-protocol";
+import { formatDuration, withoutEmptyStack } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
@@ -33,7 +33,8 @@ function itemText(item: StoredItem): string {
   const lines = Object.entries(facts)
     .filter(([, fact]) => fact !== undefined)
     .map(([title, fact]) => `${`${title}:`.padEnd(10)}${printable(String(fact))}`);
-  const error = item.error === undefined ? [] : [`Last error:${block(item.error)}`];
+  const error =
+    item.error === undefined ? [] : [`Last error:${block(withoutEmptyStack(item.error))}`];
   return [...lines, ...error, `Value:${block(item.text)}`].join("\n");
 }
 

@@ -136,6 +136,11 @@ function attemptsTable(workers: RecentWorkers): string {
   return `\nIn the last 15 minutes:\n${table(["WORKER", "DONE", "FAILED", "LAST ERROR"], rows)}`;
 }
 
+type LastFailure = NonNullable<WireResultOf<"queue.inspect">["lastFailure"]>;
+
+const failureText = ({ itemId, sinceMs, error }: LastFailure): string =>
+  `Last failure: item ${itemId}, ${formatDuration(sinceMs)} ago${error && ": "}${printable(textOf(error))}`;
+
 function inspect(): Command {
   const command = clusterCommand("inspect", "Show one queue with its workers.")
     .alias("show")
@@ -157,6 +162,7 @@ function inspect(): Command {
             ...(found.claimable === undefined ? [] : [`Claimable now: ${found.claimable}`]),
             ...(found.dedupeKeys === undefined ? [] : [`Dedupe keys: ${found.dedupeKeys}`]),
             ...(found.expired === undefined ? [] : [`Expired dead items: ${found.expired}`]),
+            ...(found.lastFailure === undefined ? [] : [failureText(found.lastFailure)]),
             ...(workers === "" ? [] : [`Workers:${workers}`]),
           ];
           print(parts.join("\n\n"));

@@ -194,6 +194,16 @@ export const QueueInspectResult = record({
         "With `workers`, the attempts of up to 20 workers in the last 15 minutes. The workers with the most failures come first.",
     }),
   ),
+  lastFailure: Type.Optional(
+    record(
+      {
+        itemId: ItemId,
+        sinceMs: count("How long ago the attempt failed."),
+        error: text("The first line of the error, which may be empty."),
+      },
+      "With `workers`, the last failed attempt that this node has seen, while its item exists.",
+    ),
+  ),
   lastKnown: Type.Optional(LastKnown),
 });
 const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);

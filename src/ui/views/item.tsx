@@ -1,4 +1,5 @@
 /** The view of one queue item: its state, attempts, last error and whole value. */
+import { withoutEmptyStack } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import { ActionButton } from "../actions/dialog.js";
 import { deleteItems, mayWork, purgedAs, retryItems } from "../actions/queue-actions.js";
@@ -105,7 +106,7 @@ const ItemBody = ({ name, item }: ItemProps) => (
     </Card>
     {item.error !== undefined && (
       <Card title="Last error">
-        <pre class="bad">{outputText(item.error)}</pre>
+        <pre class="bad">{withoutEmptyStack(outputText(item.error))}</pre>
       </Card>
     )}
     <Card title="Value">

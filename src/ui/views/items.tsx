@@ -184,14 +184,23 @@ function chosenOf({ name, group, tenant, ...props }: Props, ids: readonly number
   return { name, group, tenant, state, ids: null, count };
 }
 
-type Start = Pick<ItemQuery, "cursor" | "afterId">;
+interface Position {
+  readonly isNewest: boolean;
+  /** The start of each page after the first. */
+  readonly pages: readonly Pick<ItemQuery, "cursor" | "afterId">[];
+}
 
 export function Items(props: Props) {
   const { title, count: _, ...filter } = props;
   // These states contain the failures, of which the latest matter most.
-  const [isNewest, setNewest] = useState(props.state === "dead" || props.state === "delayed");
-  /** The start of each page after the first. */
-  const [pages, setPages] = useState<readonly Start[]>([]);
+  const first = { isNewest: props.state === "dead" || props.state === "delayed", pages: [] };
+  // The browser's history keeps the position, so that the user can return from an item.
+  const [{ isNewest, pages }, setPosition] = useState<Position>(history.state?.[title] ?? first);
+  const turnTo = (next: Position): void => {
+    history.replaceState({ ...history.state, [title]: next }, "");
+    setPosition(next);
+  };
+  const setPages = (next: Position["pages"]): void => turnTo({ isNewest, pages: next });
   const [ticked, setTicked] = useState<readonly number[]>([]);
   const order = isNewest ? { newestFirst: true } : {};
   const reading = useItemPage({ ...filter, ...order, ...pages.at(-1), limit: PAGE });
@@ -207,10 +216,7 @@ export function Items(props: Props) {
         onChange={() => setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id])}
       />
     );
-  const reverse = (): void => {
-    setNewest(!isNewest);
-    setPages([]);
-  };
+  const reverse = (): void => turnTo({ isNewest: !isNewest, pages: [] });
   const tools = (
     <div class="buttons">
       <button type="button" class="quiet" title="Reverse the order" onClick={reverse}>

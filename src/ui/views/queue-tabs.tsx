@@ -1,17 +1,20 @@
 /** The tabs of a queue, and the box that finds an item. The address names the tab or the search. */
 import type { WireResultOf } from "holdfast-protocol";
-import { useState } from "preact/hooks";
-import { Link } from "../parts.js";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { Age, Link, UserText } from "../parts.js";
 import { go, QUEUE_TABS, type QueueTab } from "../route.js";
 import { capitalized, numberText } from "../words.js";
 import { FoundItems } from "./found-items.js";
 import { Groups } from "./groups.js";
-import { ITEM_STATES, Items } from "./items.js";
+import { ITEM_STATES, ItemLink, Items } from "./items.js";
 import { Levels } from "./levels.js";
 import { Tenants } from "./tenants.js";
 import { Workers } from "./workers.js";
 
 type Queue = WireResultOf<"queue.inspect">;
+
+/** The height of the box, the tabs and a first row. */
+const VISIBLE_PIXELS = 320;
 
 interface Props {
   readonly name: string;
@@ -61,8 +64,24 @@ export function QueueTabs({
   // The default is chosen once, so that the table does not change while the user reads it.
   const [first] = useState<QueueTab>(queue.dead > 0 ? "dead" : "all");
   const current = find ? undefined : tab !== undefined && isOffered(queue, tab) ? tab : first;
+  const { lastFailure } = queue;
+  // In a small window, the selected contents would otherwise stay below the screen.
+  const box = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    const top = box.current?.getBoundingClientRect().top ?? 0;
+    if ((tab ?? find) && top > innerHeight - VISIBLE_PIXELS) box.current?.scrollIntoView();
+  }, [tab, find]);
   return (
-    <div class="tabbed">
+    <div class="tabbed" ref={box}>
+      {lastFailure && (
+        <p class="lines-2 last-failure">
+          Last failure: item <ItemLink name={name} id={lastFailure.itemId} />,{" "}
+          <Age ms={lastFailure.sinceMs} /> ago{" "}
+          <span class="bad">
+            <UserText text={lastFailure.error} />
+          </span>
+        </p>
+      )}
       <search>
         <input
           type="search"

@@ -8,6 +8,9 @@ const FRAME_BYTES = 200;
 const SHOWN_ERRORS = 4;
 const MAX_DEPTH = 16;
 const MAX_STACK_LENGTH = 4_096;
+const GAP = " ... ";
+/** Frames of the installed client and of the runtime's hooks would displace the program's. */
+const OWN_FRAME = /node_modules[\\/]holdfast(-client)?[\\/]|node:async_hooks/;
 const CAUSED_BY = "; caused by ";
 
 /** The fields are read from any object, because an error may come from another realm. */
@@ -22,6 +25,15 @@ interface Thrown {
 
 const textIn = (field: unknown): string => (typeof field === "string" ? field : "");
 const sizeOf = (text: string): number => bytesOf(text).length;
+
+/** Cuts out the middle, because a long message often ends with its reason. */
+function clipped(text: string, bytes: number): string {
+  if (sizeOf(text) <= bytes) return text;
+  const half = (bytes - GAP.length) / 2;
+  const reversed = (part: string): string => [...part].reverse().join("");
+  const end = reversed(textWithin(reversed(text.slice(-bytes)), half));
+  return textWithin(text, half) + GAP + end;
+}
 
 function chainOf(error: unknown): Thrown[] {
   const chain: Thrown[] = [];
@@ -46,14 +58,14 @@ function summaryOf(chain: readonly Thrown[]): string {
   let summary = "";
   chain.forEach((error, at) => {
     const [type, code] = [typeOf(error), textIn(error.code)];
-    const message = textWithin(textIn(error.message), SUMMARY_BYTES).replace(/\s+/g, " ").trim();
+    const message = textIn(error.message).replace(/\s+/g, " ").trim();
     const title = code === "" || message.includes(code) ? type : `${type} [${code}]`.trim();
     // A wrapper often repeats the message of its cause.
     const parts = [title, summary.includes(message) ? "" : message].filter(part => part !== "");
     // The fields of a plain object stay out, because the summary reaches notifications.
     const text = parts.join(": ") || message || "Object";
-    const share = (SUMMARY_BYTES - sizeOf(summary)) / (chain.length - at);
-    summary += textWithin(`${at === 0 ? "" : CAUSED_BY}${text}`, share);
+    const share = Math.floor((SUMMARY_BYTES - sizeOf(summary)) / (chain.length - at));
+    summary += clipped(`${at === 0 ? "" : CAUSED_BY}${text}`, share);
   });
   return summary;
 }
@@ -64,6 +76,7 @@ function framesOf({ stack, message }: Thrown, bytes: number): string {
   const rest = textIn(stack).replace(textIn(message), "").slice(0, MAX_STACK_LENGTH);
   let frames = "";
   for (const [frame] of rest.matchAll(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm)) {
+    if (OWN_FRAME.test(frame)) continue;
     const line = `${textWithin(frame, FRAME_BYTES)}\n`;
     if (sizeOf(frames + line) > bytes) break;
     frames += line;

@@ -9,6 +9,7 @@ import {
   deadItemsOf,
   expectationOf,
   type HoldDeadline,
+  itemById,
   lagSinceMs,
   listWorkQueues,
   listWorkQueuesWith,
@@ -313,7 +314,16 @@ function workersView(workers: Workers = new Map()) {
 function recentView(core: ReplicaCore, name: string) {
   const all = recentWorkers(core.workerRecords, core.machine.state, name, core.clusterNowMs());
   const shown = all.slice(0, MAX_OWNERS).map(({ fault: _, ...worker }) => worker);
-  return shown.length === 0 ? {} : { recentWorkers: shown };
+  return { ...(shown.length === 0 ? {} : { recentWorkers: shown }), ...failureView(core, name) };
+}
+
+/** The failure no longer matters once its item is done or deleted. */
+function failureView(core: ReplicaCore, name: string) {
+  const failure = core.workerRecords.lastFailure(name);
+  if (failure === null || itemById(core.machine.state, name, failure.itemId) === undefined)
+    return {};
+  const { itemId, atMs, error } = failure;
+  return { lastFailure: { itemId, sinceMs: Math.max(0, core.clusterNowMs() - atMs), error } };
 }
 
 /**

@@ -69,12 +69,19 @@ interface Success {
   readonly claimedMs: number;
 }
 
+export interface LastFailure {
+  readonly itemId: number;
+  readonly atMs: number;
+  readonly error: string;
+}
+
 export interface QueueRecord {
   readonly name: string;
   readonly workers: Map<string, WorkerRecord>;
   /** The workers that have made a claim. */
   readonly ranking: PeerRanking;
   lastSuccess: Success | null;
+  lastFailure: LastFailure | null;
   /** The position of the last success in a first attempt, a second attempt, and so on. */
   readonly succeededAt: number[];
   /** A moving average of the number of failures that a worker has between two successes. */
@@ -127,6 +134,10 @@ export class WorkerRecords {
     return this.#queues.get(queue)?.workers.values() ?? [];
   }
 
+  lastFailure(queue: string): LastFailure | null {
+    return this.#queues.get(queue)?.lastFailure ?? null;
+  }
+
   find(name: string, lease: string): WorkerRecord | undefined {
     const owner = this.#core.machine.state.leases.get(lease)?.owner;
     return owner === undefined ? owner : this.#queues.get(name)?.workers.get(keyOf(owner, lease));
@@ -168,6 +179,7 @@ export class WorkerRecords {
     const series = noteFailure(worker, attempt, at, nowMs);
     // A stack trace would bury the rest of a finding or a table.
     worker.lastError = errorSummary(error).split("\n", 1)[0] ?? "";
+    worker.queue.lastFailure = { itemId: id, atMs: nowMs, error: worker.lastError };
     if (outcome === "failed") this.#rememberItem(id, { worker, series, at });
   }
 
@@ -218,6 +230,7 @@ export class WorkerRecords {
       workers: new Map(),
       ranking: new PeerRanking(),
       lastSuccess: null,
+      lastFailure: null,
       succeededAt: [],
       usualFailures: 0,
     };

@@ -11,12 +11,20 @@ _FRAME_BYTES = 200
 #: A longer chain keeps its first errors and its root cause.
 _SHOWN_ERRORS = 4
 _MAX_DEPTH = 16
+_GAP = b" ... "
 _STACK_MARKER = "\n--- stack ---\n"
 _PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 
 
 def _within(text: str, size: int) -> str:
     return text[:size].encode("utf-8", "replace")[:size].decode("utf-8", "ignore")
+
+
+def _clipped(text: str, size: int) -> str:
+    """Cuts out the middle, because a long message often ends with its reason."""
+    raw = text.encode("utf-8", "replace")
+    half = (size - len(_GAP)) // 2
+    return (raw if len(raw) <= size else raw[:half] + _GAP + raw[-half:]).decode("utf-8", "ignore")
 
 
 def _size(text: str) -> int:
@@ -46,13 +54,13 @@ def _summary(chain: list[BaseException]) -> str:
     summary = ""
     for at, error in enumerate(chain):
         try:
-            message = " ".join(str(error)[:_SUMMARY_BYTES].split())
+            message = " ".join(str(error).split())
         except Exception:  # The exception's own `__str__` is faulty.
             message = ""
         # A wrapper often repeats the message of its cause.
         text = type(error).__name__ + ("" if message in summary else f": {message}")
         share = (_SUMMARY_BYTES - _size(summary)) // (len(chain) - at)
-        summary += _within(f"; caused by {text}" if at else text, share)
+        summary += _clipped(f"; caused by {text}" if at else text, share)
     return summary
 
 

@@ -12,6 +12,7 @@ import java.util.Objects;
  */
 final class ErrorDetails {
   private static final String STACK_MARKER = "\n--- stack ---\n";
+  private static final String CUT = " ... ";
   private static final String GAP = "...\n";
   private static final int ERROR_BYTES = 1024;
   private static final int SUMMARY_BYTES = 500;
@@ -42,13 +43,19 @@ final class ErrorDetails {
     for (int at = 0; at < chain.size(); at++) {
       Throwable error = chain.get(at);
       String whole = Objects.requireNonNullElse(error.getMessage(), "");
-      String message = Texts.head(whole, SUMMARY_BYTES).replaceAll("\\s+", " ").strip();
+      String message = whole.replaceAll("\\s+", " ").strip();
       // A wrapper often repeats the message of its cause.
       String text = error.getClass().getName() + (summary.contains(message) ? "" : ": " + message);
       int share = (SUMMARY_BYTES - size(summary)) / (chain.size() - at);
-      summary += Texts.head(at == 0 ? text : "; caused by " + text, share);
+      summary += clipped(at == 0 ? text : "; caused by " + text, share);
     }
     return summary;
+  }
+
+  /** Cuts out the middle, because a long message often ends with its reason. */
+  private static String clipped(String text, int bytes) {
+    int half = (bytes - CUT.length()) / 2;
+    return size(text) <= bytes ? text : Texts.head(text, half) + CUT + Texts.tail(text, half);
   }
 
   /** Returns the innermost frames that fit, and the outermost, which is usually the handler. */
