@@ -10,7 +10,7 @@ import { changedPaths, isDevelopment, releaseOf, versionOf } from "./versions.js
 
 /** @param {string} release */
 export const recordingsOf = release =>
-  ["json", "tar.gz", "backup.gz", "entries.gz", "queues.logs.br", "rules.logs.br"].map(
+  ["json.gz", "tar.gz", "backup.gz", "entries.gz", "queues.logs.br", "rules.logs.br"].map(
     extension => `test/compat/releases/${release}.${extension}`,
   );
 

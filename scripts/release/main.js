@@ -34,14 +34,12 @@ async function publicNames() {
 /** @param {string} release */
 async function record(release) {
   const vitest = ["node_modules/vitest/vitest.mjs", "run"];
-  const biome = ["node_modules/@biomejs/biome/bin/biome", "format", "--write"];
   // The tests record from the sources, whatever the caller's environment selects.
   const env = { TEST_COMPILED: "0" };
   await step("compile the sources", ["node_modules/typescript/bin/tsc", "-b"]);
   await step("build the packages", ["scripts/bundle.js"]);
   const names = await publicNames();
   await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
-  await step("format the responses", [...biome, `test/compat/releases/${release}.json`]);
   await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
 
   const captures = mkdtempSync(join(tmpdir(), "holdfast-logs-"));

@@ -139,6 +139,6 @@ writeFileSync(
   execFileSync("gzip", ["-9n"], { input: tar, maxBuffer: 2 ** 30 }),
 );
 writeFileSync(join(releases, `${name}.backup.gz`), gzipSync(saved, { level: 9 }));
-writeFileSync(join(releases, `${name}.json`), `${JSON.stringify(content, null, 2)}\n`);
+writeFileSync(join(releases, `${name}.json.gz`), gzipSync(JSON.stringify(content), { level: 9 }));
 rmSync(directory, { recursive: true, force: true });
-console.log(`made ${name}.tar.gz and ${name}.json: ${files.join(", ")}`);
+console.log(`made ${name}.tar.gz and ${name}.json.gz: ${files.join(", ")}`);

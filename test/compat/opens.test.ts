@@ -34,7 +34,7 @@ const RELEASES = fileURLToPath(new URL("releases/", import.meta.url));
 const MAKE = fileURLToPath(new URL("make.js", import.meta.url));
 
 const RECORDED = readdirSync(RELEASES)
-  .flatMap(file => file.match(/.+(?=\.json$)/) ?? [])
+  .flatMap(file => file.match(/.+(?=\.json\.gz$)/) ?? [])
   .sort((a, b) => a.localeCompare(b, "en", { numeric: true }));
 
 /** The suite `node20` tests the runtime's file access, which is the same for every release. */
@@ -81,7 +81,9 @@ describe.each(CASES)("$title", ({ prepare, isFirst }) => {
   beforeAll(async () => {
     cluster = await Cluster.plan(1);
     recording = await prepare(cluster.directory);
-    content = JSON.parse(readFileSync(`${recording.path}.json`, "utf8")) as Content;
+    content = JSON.parse(
+      gunzipSync(readFileSync(`${recording.path}.json.gz`)).toString(),
+    ) as Content;
     execFileSync("tar", ["-xzf", `${recording.path}.tar.gz`, "-C", cluster.directory]);
     cluster.nodes[0]!.start(recording.server);
     await cluster.ready();

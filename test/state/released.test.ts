@@ -49,6 +49,7 @@ if (RECORD_RELEASE !== undefined) {
 
 const releases = readdirSync(RELEASES).flatMap(file => file.match(/.+(?=\.entries\.gz$)/) ?? []);
 
+// 0.8.0 has no file, because it recorded the same bytes as 0.7.0.
 test.each(releases)("random logs lead to the states that %s recorded", release => {
   const logs = JSON.parse(gunzipSync(readFileSync(logsOf(release))).toString()) as RecordedLog[];
   expect(logs.length).toBeGreaterThanOrEqual(20);

@@ -40,7 +40,7 @@ describe("the version", () => {
   test("has recorded data once it is released, as every earlier release has", () => {
     const listed: string[] = read("docs/CHANGELOG.md").match(/(?<=^## )\d.*/gm) ?? [];
     expect(listed[0]).toBe(releaseOf(VERSION));
-    const neverRecorded = /\/(0\.1\.0\.backup|0\.[123]\.0\.entries|0\.[1-8]\.0\.\w+\.logs)/;
+    const neverRecorded = /\/(0\.1\.0\.backup|0\.[1238]\.0\.entries|0\.[1-8]\.0\.\w+\.logs)/;
     const expected = listed
       .slice(isDevelopment(VERSION) ? 1 : 0)
       .flatMap(recordingsOf)
@@ -209,7 +209,7 @@ describe("the release script", () => {
 
   test.each([
     [UPGRADES, "does not contain"],
-    ["test/compat/releases/90.99.0.json", "already exists"],
+    ["test/compat/releases/90.99.0.json.gz", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");
     commit();
