@@ -75,18 +75,7 @@ const settings = {
 const Settings = record(settings, "The settings of a work queue.");
 export const QueueConfigureParams = record({
   name: QueueName,
-  maxAttempts: Type.Optional(settings.maxAttempts),
-  retryMs: Type.Optional(settings.retryMs),
-  retryMaxMs: Type.Optional(settings.retryMaxMs),
-  maxClaimed: Type.Optional(settings.maxClaimed),
-  maxRunMs: Type.Optional(settings.maxRunMs),
-  maxItems: Type.Optional(settings.maxItems),
-  blockOnDead: Type.Optional(settings.blockOnDead),
-  paused: Type.Optional(settings.paused),
-  rateLimit: settings.rateLimit,
-  rateWindowMs: settings.rateWindowMs,
-  keepDeadMs: settings.keepDeadMs,
-  priorityLabel: settings.priorityLabel,
+  ...Type.Partial(Settings).properties,
   by: Type.Optional(
     text("With `paused: true`, a human-readable name of the operator who is pausing the queue."),
   ),

@@ -6,6 +6,7 @@
  * Semantic checks, such as key lengths and whether a lease exists, happen when the command is
  * applied.
  */
+import { assert } from "../../base/assert.js";
 import type { Reader, Writer } from "../../base/codec.js";
 import type { PrivateLease } from "./command.js";
 
@@ -276,6 +277,11 @@ function flagsReader(fields: readonly AnyField[]): (from: Reader, format: number
 export function struct<const F extends Fields>(fields: F): Field<RecordOf<F>> {
   const all: readonly (readonly [string, AnyField])[] = Object.entries(fields);
   const inFlags = all.filter(([, { flag }]) => flag !== undefined);
+  const bits = inFlags.map(([, { flag }]) => flag?.known(Number.POSITIVE_INFINITY) ?? 0);
+  assert(
+    bits.reduce((sum, one) => sum + one, 0) === (bits.reduce((sum, one) => sum | one, 0) & 0xff),
+    "the fields of a struct have different bits of one byte",
+  );
   const readFlags = flagsReader(inFlags.map(([, field]) => field));
   const withLast = all.filter(([, { last }]) => last !== undefined);
   type Values = Record<string, unknown>;

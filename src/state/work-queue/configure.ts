@@ -7,26 +7,21 @@ import type { CommandOf } from "../command/command.js";
 import type { CommandResult, Refusal } from "../command/result.js";
 import { SINCE } from "../formats.js";
 import { checkPlainName, invalid, invalidBecause } from "../kv/check.js";
+import type { StateLimits } from "../limits.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { dropOldClaims } from "./due.js";
 import { changedPause } from "./pause.js";
 import { DEFAULT_RATE_WINDOW_MS, rateBytes } from "./rate.js";
 import { checkPauseReason, checkRate } from "./setting-checks.js";
-import { COUNTED_SETTINGS, MAX_DELAY_MS, type QueueSettings } from "./settings.js";
+import {
+  COUNTED_SETTINGS,
+  DEFAULT_SETTINGS,
+  OPTIONAL_SETTINGS,
+  type OptionalSetting,
+  type QueueSettings,
+  SETTINGS,
+} from "./settings.js";
 import { wakeWorkers } from "./transition.js";
-
-/** These limits affect the results of commands, so they are part of the log entry format. */
-const MAX_SETTINGS: { readonly [Name in (typeof COUNTED_SETTINGS)[number]]: number } = {
-  maxAttempts: 1_000,
-  retryMs: MAX_DELAY_MS,
-  retryMaxMs: MAX_DELAY_MS,
-  maxClaimed: 1_000_000,
-  maxRunMs: MAX_DELAY_MS,
-  maxItems: 1_000_000_000,
-};
-
-/** The notifier needs this time to report a dead item. */
-const MIN_KEEP_DEAD_MS = 600_000;
 
 export function applyQueueConfigure(
   state: ReplicatedState,
@@ -37,7 +32,7 @@ export function applyQueueConfigure(
   const hasRate = (settings.rateLimit ?? before.rateLimit) !== undefined;
   const refused =
     checkPlainName(state, name) ??
-    checkSettings(state, settings) ??
+    checkSettings(settings, state.limits) ??
     checkRate(settings, hasRate ? null : "the queue has no rate limit") ??
     checkPauseReason(state, { by, why });
   if (refused !== null) return refused;
@@ -60,37 +55,29 @@ export function applyQueueConfigure(
   return { kind: "queueConfigured", settings: next };
 }
 
-/** 0 or "" removes an optional setting. The rate limit takes its window with it. */
+/** 0, "" or false removes an optional setting. The rate limit takes its window with it. */
 function changedSettings(before: QueueSettings, change: Partial<QueueSettings>): QueueSettings {
-  const {
-    rateLimit = 0,
-    rateWindowMs = DEFAULT_RATE_WINDOW_MS,
-    keepDeadMs = 0,
-    priorityLabel = "",
-    ...rest
-  } = { ...before, ...change };
-  return {
-    ...rest,
-    ...(rateLimit === 0 ? {} : { rateLimit, rateWindowMs }),
-    ...(keepDeadMs === 0 ? {} : { keepDeadMs }),
-    ...(priorityLabel === "" ? {} : { priorityLabel }),
-  };
+  const all = { ...before, ...change };
+  const { rateLimit = 0, rateWindowMs = DEFAULT_RATE_WINDOW_MS } = all;
+  const names = Object.keys(DEFAULT_SETTINGS) as (keyof QueueSettings)[];
+  return Object.fromEntries([
+    ...names.map(name => [name, all[name]]),
+    ...Object.entries(rateLimit === 0 ? {} : { rateLimit, rateWindowMs }),
+    ...OPTIONAL_SETTINGS.filter(name => all[name]).map(name => [name, all[name]]),
+  ]) as QueueSettings;
 }
 
-function checkSettings(
-  { limits }: ReplicatedState,
-  settings: Partial<QueueSettings>,
-): Refusal | null {
-  for (const name of COUNTED_SETTINGS)
-    if ((settings[name] ?? 0) > MAX_SETTINGS[name]) return invalid(name);
-  if (settings.maxAttempts === 0) return invalid("maxAttempts");
-  if (settings.maxItems === 0) return invalid("maxItems");
+/** Checks all settings except the rate limit, which tenants have too. */
+function checkSettings(change: Partial<QueueSettings>, limits: StateLimits): Refusal | null {
+  const wrong =
+    COUNTED_SETTINGS.find(name => (change[name] ?? 0) > SETTINGS[name].max) ??
+    COUNTED_SETTINGS.find(name => (change[name] ?? 1) < SETTINGS[name].min);
+  if (wrong !== undefined) return invalid(wrong);
 
-  const { keepDeadMs = 0, priorityLabel = "" } = settings;
-  if (keepDeadMs > 0 && (keepDeadMs < MIN_KEEP_DEAD_MS || keepDeadMs > MAX_DELAY_MS))
-    return invalidBecause(
-      "keepDeadMs",
-      "it must be from 10 minutes to 366 days, or 0 to keep dead items forever",
-    );
-  return priorityLabel.length > limits.maxLabelNameBytes ? invalid("priorityLabel") : null;
+  for (const name of OPTIONAL_SETTINGS) {
+    const { accepts, problem }: Pick<OptionalSetting, "accepts" | "problem"> = SETTINGS[name];
+    if (change[name] && !accepts(change[name] as never, limits))
+      return problem === undefined ? invalid(name) : invalidBecause(name, problem);
+  }
+  return null;
 }

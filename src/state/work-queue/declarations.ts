@@ -45,8 +45,7 @@ import {
   applyQueueRequeue,
   applyQueueStep,
 } from "./queue-commands.js";
-import type { QueueSettings } from "./settings.js";
-import { queueSettings } from "./settings-codec.js";
+import { queueSettings, settingsShape } from "./settings-codec.js";
 import { pushedItems } from "./step-codec.js";
 
 function selectionWork(
@@ -220,21 +219,6 @@ export const QUEUE = {
   }),
 };
 
-const settingsView: shape.Shape<QueueSettings> = shape.record({
-  maxAttempts: shape.count,
-  retryMs: shape.count,
-  retryMaxMs: shape.count,
-  blockOnDead: shape.flag,
-  maxClaimed: shape.count,
-  maxRunMs: shape.count,
-  maxItems: shape.count,
-  paused: shape.flag,
-  rateLimit: shape.optional(shape.count),
-  rateWindowMs: shape.optional(shape.count),
-  keepDeadMs: shape.optional(shape.count),
-  priorityLabel: shape.optional(shape.text),
-});
-
 /** The results that both a command and a transaction step can return. */
 export const QUEUE_STEP_RESULTS = {
   /**
@@ -272,7 +256,7 @@ export const QUEUE_RESULTS = {
     outcome: shape.text as shape.Shape<"cancelled" | "running" | "interrupted" | "notFound">,
     id: shape.count,
   },
-  queueConfigured: { settings: settingsView },
+  queueConfigured: { settings: settingsShape },
   /** If `more` is true, items remain and the command should be sent again. */
   itemsChanged: { count: shape.count, more: shape.flag },
   /** Unless `beforeId` is 0, the command should be sent again with that value. */

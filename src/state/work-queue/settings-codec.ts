@@ -13,12 +13,16 @@ import {
   flags as flagsByte,
   readString,
   struct,
+  yesOrNo,
 } from "../command/field.js";
+import * as shape from "../command/shape.js";
 import { SINCE } from "../formats.js";
 import {
   COUNTED_SETTINGS,
+  OPTIONAL_SETTINGS,
   type QueueSettings,
   RATE_SETTINGS,
+  SETTINGS,
   SWITCHED_SETTINGS,
 } from "./settings.js";
 
@@ -42,15 +46,41 @@ const PAUSED_BY = 3;
 /** The numeric settings, in the order of their flag bits. */
 const NUMERIC = [...COUNTED_SETTINGS, ...RATE_SETTINGS];
 
-/** The first flags byte is full. These settings follow at the end, if the command has any. */
-const laterSettings = struct({
-  flags: flagsByte,
-  keepDeadMs: flaggedSince(SINCE.deadItemsExpire, 1, count),
-  priorityLabel: flaggedSince(SINCE.priorities, 2, byteString),
-});
+type OptionalFields = {
+  readonly [Name in (typeof OPTIONAL_SETTINGS)[number]]: Field<QueueSettings[Name]>;
+};
 
-const hasLaterSettings = ({ keepDeadMs, priorityLabel }: Partial<QueueSettings>): boolean =>
-  (keepDeadMs ?? priorityLabel) !== undefined;
+/** Returns the fields of the optional settings, for a command or for a snapshot. */
+export function optionalFields(
+  bit: "commandBit" | "snapshotBit",
+  text: Field<string>,
+): OptionalFields {
+  const types = { count, text, flag: yesOrNo };
+  return Object.fromEntries(
+    OPTIONAL_SETTINGS.map(name => {
+      const row = SETTINGS[name];
+      return [name, flaggedSince<unknown>(row.since, row[bit], types[row.type])];
+    }),
+  ) as OptionalFields;
+}
+
+const SHAPES = { count: shape.count, text: shape.text, flag: shape.flag };
+
+/** The settings in a stored response. */
+export const settingsShape = shape.record(
+  Object.fromEntries([
+    ...COUNTED_SETTINGS.map(name => [name, shape.count]),
+    ...SWITCHED_SETTINGS.map(name => [name, shape.flag]),
+    ...RATE_SETTINGS.map(name => [name, shape.optional(shape.count)]),
+    ...OPTIONAL_SETTINGS.map(name => [name, shape.optional<unknown>(SHAPES[SETTINGS[name].type])]),
+  ]),
+) as shape.Shape<unknown> as shape.Shape<QueueSettings>;
+
+/** The first flags byte is full. These settings follow at the end, if the command has any. */
+const laterSettings = struct({ flags: flagsByte, ...optionalFields("commandBit", byteString) });
+
+const hasLaterSettings = (settings: Partial<QueueSettings>): boolean =>
+  OPTIONAL_SETTINGS.some(name => settings[name] !== undefined);
 
 function readLaterSettings(from: Reader, format: number): Partial<QueueSettings> {
   if (format < SINCE.deadItemsExpire || from.remaining === 0) return {};

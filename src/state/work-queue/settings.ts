@@ -1,69 +1,109 @@
-/** The settings of a work queue. */
+/**
+ * The settings of a work queue. `SETTINGS` has one row for each setting of the protocol, from which
+ * the defaults, the limits, and the encodings of commands, results and snapshots follow. All values
+ * in the table are part of the log entry format.
+ */
+import type { ResultOf } from "holdfast-protocol";
+import { SINCE } from "../formats.js";
+import type { StateLimits } from "../limits.js";
 
-export interface QueueSettings {
-  /** An item is dead after this many failed attempts. */
-  readonly maxAttempts: number;
-  /** The backoff before the second attempt. It doubles with each attempt, up to `retryMaxMs`. */
-  readonly retryMs: number;
-  readonly retryMaxMs: number;
-  /** Whether a dead item blocks the rest of its group. */
-  readonly blockOnDead: boolean;
-  /** The maximum number of items that may be claimed at the same time, or 0 for no limit. */
-  readonly maxClaimed: number;
-  /**
-   * How long a claim lasts unless it is extended. If the value is 0, a claim lasts as long as its
-   * lease.
-   */
-  readonly maxRunMs: number;
-  readonly maxItems: number;
-  /** While a queue is paused, no item can be claimed. */
-  readonly paused: boolean;
-  /**
-   * At most `rateLimit` items are claimed in any period of `rateWindowMs` (see `rate.ts`). Both
-   * settings are absent if the queue has no rate limit. Since format 5.
-   */
-  readonly rateLimit?: number;
-  readonly rateWindowMs?: number;
-  /** How long a dead item that blocks no group is kept. Absent means forever. Since format 10. */
-  readonly keepDeadMs?: number;
-  /** The label that contains an item's priority. Absent without priorities. Since format 10. */
-  readonly priorityLabel?: string;
+export type QueueSettings = ResultOf<"queue.configure">["settings"];
+type Name = keyof QueueSettings;
+
+/** A number that every queue has. Its encoding has no room for a further such setting. */
+interface Counted {
+  readonly kind: "counted";
+  readonly initial: number;
+  readonly min: 0 | 1;
+  readonly max: number;
 }
+
+/** A setting that a queue can lack, and that 0, "" or false removes. New settings have this kind. */
+export interface OptionalSetting<T = never> {
+  readonly kind: "optional";
+  readonly type: T extends number ? "count" : T extends string ? "text" : "flag";
+  /** The first log entry format with the setting. */
+  readonly since: number;
+  /** The setting's bits in the flags of a command and of a snapshot. */
+  readonly commandBit: number;
+  readonly snapshotBit: number;
+  accepts(value: T, limits: StateLimits): boolean;
+  /** Explains a value that is not accepted. */
+  readonly problem?: string;
+}
+
+/** The codecs name the switches and the parts of the rate limit, so no further row may use those. */
+type Row<N extends Name> = N extends "blockOnDead" | "paused"
+  ? { readonly kind: "switch"; readonly initial: boolean }
+  : N extends "rateLimit" | "rateWindowMs"
+    ? { readonly kind: "rate" }
+    : undefined extends QueueSettings[N]
+      ? OptionalSetting<NonNullable<QueueSettings[N]>>
+      : QueueSettings[N] extends number
+        ? Counted
+        : never;
 
 /** The longest delay, backoff or window: 366 days. It is part of the log entry format. */
 export const MAX_DELAY_MS = 31_622_400_000;
+/** The notifier needs this time to report a dead item. */
+const MIN_KEEP_DEAD_MS = 600_000;
 
-/** The defaults affect the results of commands, so they are part of the log entry format. */
-export const DEFAULT_SETTINGS: QueueSettings = {
-  maxAttempts: 10,
-  retryMs: 1_000,
-  retryMaxMs: 600_000,
-  blockOnDead: false,
-  maxClaimed: 0,
-  maxRunMs: 0,
-  maxItems: 1_000_000,
-  paused: false,
-};
+/** The settings of each kind are encoded and checked in this order, so add new rows at the end. */
+export const SETTINGS = {
+  maxAttempts: { kind: "counted", initial: 10, min: 1, max: 1_000 },
+  retryMs: { kind: "counted", initial: 1_000, min: 0, max: MAX_DELAY_MS },
+  retryMaxMs: { kind: "counted", initial: 600_000, min: 0, max: MAX_DELAY_MS },
+  blockOnDead: { kind: "switch", initial: false },
+  maxClaimed: { kind: "counted", initial: 0, min: 0, max: 1_000_000 },
+  maxRunMs: { kind: "counted", initial: 0, min: 0, max: MAX_DELAY_MS },
+  maxItems: { kind: "counted", initial: 1_000_000, min: 1, max: 1_000_000_000 },
+  paused: { kind: "switch", initial: false },
+  // A queue has both of these settings or neither. See `rate.ts`.
+  rateLimit: { kind: "rate" },
+  rateWindowMs: { kind: "rate" },
+  keepDeadMs: {
+    kind: "optional",
+    type: "count",
+    since: SINCE.deadItemsExpire,
+    commandBit: 1,
+    snapshotBit: 1,
+    accepts: ms => ms >= MIN_KEEP_DEAD_MS && ms <= MAX_DELAY_MS,
+    problem: "it must be from 10 minutes to 366 days, or 0 to keep dead items forever",
+  },
+  priorityLabel: {
+    kind: "optional",
+    type: "text",
+    since: SINCE.priorities,
+    commandBit: 2,
+    // The bits 4 and 8 belong to other parts of the queue's record.
+    snapshotBit: 2,
+    accepts: (label, limits) => label.length <= limits.maxLabelNameBytes,
+  },
+} as const satisfies { readonly [N in Name]: Row<N> };
 
-/** Commands and snapshots encode the settings in the order of these lists. */
-export const COUNTED_SETTINGS = [
-  "maxAttempts",
-  "retryMs",
-  "retryMaxMs",
-  "maxClaimed",
-  "maxRunMs",
-  "maxItems",
-] as const;
-export const RATE_SETTINGS = ["rateLimit", "rateWindowMs"] as const;
-export const SWITCHED_SETTINGS = ["blockOnDead", "paused"] as const;
+type Kind = (typeof SETTINGS)[Name]["kind"];
+type NameOf<K extends Kind> = {
+  [N in Name]: (typeof SETTINGS)[N]["kind"] extends K ? N : never;
+}[Name];
 
-export function isDefault(settings: QueueSettings): boolean {
-  return (
-    (settings.rateLimit ?? settings.keepDeadMs ?? settings.priorityLabel) === undefined &&
-    COUNTED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name]) &&
-    SWITCHED_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name])
+const namesOf = <K extends Kind>(...kinds: readonly K[]): readonly NameOf<K>[] =>
+  (Object.keys(SETTINGS) as Name[]).filter((name): name is NameOf<K> =>
+    kinds.includes(SETTINGS[name].kind as K),
   );
-}
+
+export const COUNTED_SETTINGS = namesOf("counted");
+export const SWITCHED_SETTINGS = namesOf("switch");
+export const RATE_SETTINGS = namesOf("rate");
+export const OPTIONAL_SETTINGS = namesOf("optional");
+
+export const DEFAULT_SETTINGS = Object.fromEntries(
+  namesOf("counted", "switch").map(name => [name, SETTINGS[name].initial]),
+) as unknown as QueueSettings;
+
+const ALL_SETTINGS = Object.keys(SETTINGS) as Name[];
+
+export const isDefault = (settings: QueueSettings): boolean =>
+  ALL_SETTINGS.every(name => settings[name] === DEFAULT_SETTINGS[name]);
 
 /** The backoff after this many failed attempts. */
 export function backoffMs({ retryMs, retryMaxMs }: QueueSettings, attempt: number): number {

@@ -19,7 +19,8 @@ import {
 import { pauseRecord } from "./pause.js";
 import { levelsRecord, PRIORITIES, priorityOf } from "./priorities.js";
 import { batchRecord, MAX_BATCHES, NO_RATE } from "./rate.js";
-import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings } from "./settings.js";
+import { COUNTED_SETTINGS, DEFAULT_SETTINGS, type QueueSettings, SETTINGS } from "./settings.js";
+import { optionalFields } from "./settings-codec.js";
 import { readTenant, tenantConfigRecord, writeTenant } from "./tenants/snapshot.js";
 import { SHARED } from "./tenants/tenant.js";
 import type { QueueRecord } from "./work-queue.js";
@@ -38,8 +39,7 @@ const pauseKind = struct({ paused: oneOf(["none", "plain", "explained"]) });
 /** The end of a queue's record since format 10. */
 const optionalParts = struct({
   flags,
-  keepDeadMs: flagged(1, count),
-  priorityLabel: flagged(2, storedText),
+  ...optionalFields("snapshotBit", storedText),
   expired: flagged(4, count),
   levels: flagged(8, levelsRecord),
 });
@@ -96,10 +96,9 @@ function readWorkQueue(from: Reader, format: number, read: ReadField): QueueReco
   };
   if (format < SINCE.priorities) return record;
 
-  const { keepDeadMs, priorityLabel, ...others } = read(optionalParts, from);
-  if (keepDeadMs !== undefined) settings.keepDeadMs = keepDeadMs;
-  if (priorityLabel !== undefined) settings.priorityLabel = priorityLabel;
-  return Object.assign(record, others);
+  for (const [part, value] of Object.entries(read(optionalParts, from)))
+    Object.assign(part in SETTINGS ? settings : record, { [part]: value });
+  return record;
 }
 
 function writeQueueItem(into: Writer, item: QueueItem, format: number): void {

@@ -245,8 +245,8 @@ const EXPIRY: readonly Bug[] = [
   {
     name: "expiry: snapshots lack the setting",
     file: `${STATE}/snapshot.js`,
-    find: "keepDeadMs !== undefined",
-    replace: "false",
+    find: "part in SETTINGS ?",
+    replace: 'part in SETTINGS && part !== "keepDeadMs" ?',
     withinSeeds: 1,
     why: "a restarted node keeps dead items forever",
     overrides: EXPIRING,

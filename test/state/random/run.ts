@@ -15,6 +15,7 @@ import {
   type StateMachine,
 } from "../../../src/state/index.js";
 import { Driver, type Event, restored, type Step } from "../driver.js";
+import { storedRecords } from "../stored-records.js";
 import { FIRST_CHANGES } from "./access-changes.js";
 import { commandsOf } from "./commands.js";
 import { Dice } from "./dice.js";
@@ -155,6 +156,7 @@ export class RandomRun {
     expect(this.#twin.machine.hash()).toBe(machine.hash());
     this.#twin.machine = restored(this.#twin.machine, 500);
     expect(this.#twin.machine.hash()).toBe(machine.hash());
+    expect(storedRecords(this.#twin.machine)).toEqual(storedRecords(machine));
     expect(this.#twin.machine.counters()).toEqual(machine.counters());
     expect(budgetsOf(this.#twin.machine.state)).toEqual(budgetsOf(machine.state));
     expect(machine.entryFormat).toBe(ENTRY_FORMAT);
