@@ -6,16 +6,18 @@ import { addressOf, CONTENTS, isInHandbook } from "./addresses.js";
 import { chaptersOf, layOut } from "./layout.js";
 import { collectPages } from "./pages.js";
 
-/** These pages describe earlier releases, so they would answer a search with outdated behaviour. */
+/** These pages describe earlier releases, so the search ranks them last. */
 const HISTORY = ["docs/CHANGELOG.md", "docs/operating/older-upgrades.md"];
 
 /**
- * The upgrade guide ends with the notes of each release, of which only the first are current.
- * @param {readonly import("./markdown.js").Passage[]} passages
+ * Returns the number of passages at the start of a page that describe the current release. The
+ * upgrade guide ends with the notes of each release, of which only the first are current.
+ * @param {{ path: string, passages: readonly import("./markdown.js").Passage[] }} page
  */
-function withoutOldNotes(passages) {
+function currentPassages({ path, passages }) {
+  if (HISTORY.includes(path)) return 0;
   const [, previous] = passages.filter(({ title }) => /^Upgrading to \d/.test(title));
-  return previous === undefined ? passages : passages.slice(0, passages.indexOf(previous));
+  return previous === undefined ? passages.length : passages.indexOf(previous);
 }
 
 /**
@@ -57,13 +59,14 @@ export async function buildSite(root, { hasWebUi }) {
   const { version } = JSON.parse(read("package.json"));
   const site = { chapters: chaptersOf(pages), version, hasWebUi };
   const passages = pages
-    .filter(({ path }) => path !== CONTENTS && !HISTORY.includes(path) && !isInHandbook(path))
+    .filter(({ path }) => path !== CONTENTS && !isInHandbook(path))
     .flatMap(page =>
-      withoutOldNotes(page.passages).map(({ anchor, title, text }) => ({
+      page.passages.map(({ anchor, title, text }, at) => ({
         link: `${page.address}#${anchor}`,
         page: page.title,
         title,
         text: text.trim(),
+        ...(at >= currentPassages(page) && { isHistory: true }),
       })),
     );
   const colours = /^:root \{.*?^\}\n/ms.exec(read("src/ui/page.css"))?.[0] ?? "";

@@ -1,5 +1,5 @@
 /** Finds the passages of the manual that match a query. The search runs in the browser. */
-import MiniSearch from "minisearch";
+import MiniSearch, { type SearchResult } from "minisearch";
 import { stemmer } from "stemmer";
 
 /** A section of a page, or a row of a table. `scripts/manual/site.js` writes the passages. */
@@ -9,6 +9,8 @@ export interface Passage {
   readonly page: string;
   readonly title: string;
   readonly text: string;
+  /** Set for the notes of earlier releases, which may describe outdated behaviour. */
+  readonly isHistory?: boolean;
 }
 
 export interface Match extends Passage {
@@ -30,6 +32,18 @@ const EXACT_TITLE_WEIGHT = 10;
 const BM25 = { k: 1.2, b: 0.3, d: 0.5 };
 /** The share of a word's letters that a typing error may change. */
 const FUZZINESS = 0.25;
+
+/** The manual's term for a word that users of other queues know. */
+const SYNONYMS = new Map(
+  Object.entries({
+    job: "item",
+    task: "item",
+    enqueue: "push",
+    consumer: "worker",
+    bulk: "batch",
+    deduplicate: "dedupe",
+  }).map(([word, term]) => [stemmer(word), stemmer(term)]),
+);
 
 const keywordsOf = (text: string): string[] =>
   (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).filter(word => !FILLERS.has(word));
@@ -61,12 +75,12 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
       [];
     return completed ?? term;
   };
-  return query => {
+  const search = (query: string, processTerm: (word: string) => string): SearchResult[] => {
     const wanted = query.trim().toLowerCase();
-    const results = index.search(query, {
+    return index.search(query, {
       // A question contains words that its answer lacks, but each part of an identifier matters.
       combineWith: wanted.includes(" ") ? "OR" : "AND",
-      processTerm: askedTermOf,
+      processTerm,
       bm25: BM25,
       boost: { title: 2, page: 2 },
       boostDocument: (link: string) => {
@@ -76,9 +90,18 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
       prefix: (term, at, terms) => at === terms.length - 1 && term.length > 1,
       fuzzy: term => !known.has(term) && FUZZINESS,
     });
-    return results.flatMap(({ id, terms }) => {
+  };
+  return query => {
+    // A passage gets the better of two scores. Their sum would favour passages with both words.
+    const results = [
+      ...search(query, askedTermOf),
+      ...search(query, word => SYNONYMS.get(termOf(word)) ?? askedTermOf(word)),
+    ].sort((a, b) => b.score - a.score);
+    const matches = new Map<string, Match>();
+    for (const { id, terms } of results) {
       const passage = byLink.get(id);
-      return passage === undefined ? [] : [{ ...passage, terms }];
-    });
+      if (passage !== undefined && !matches.has(id)) matches.set(id, { ...passage, terms });
+    }
+    return [...matches.values()].sort((a, b) => Number(!b.isHistory) - Number(!a.isHistory));
   };
 }
