@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { cpus, loadavg, tmpdir, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 
 export interface Measured {
   readonly at: string;
@@ -72,6 +73,7 @@ export const commandOf = (name: string, options = process.argv.slice(2)): string
 export function writeResult(name: string, result: object, output: string | undefined): string {
   const file = output ?? join(tmpdir(), `holdfast-${name}`);
   mkdirSync(dirname(file), { recursive: true });
-  writeFileSync(file, `${JSON.stringify(result, null, 2)}\n`);
+  const text = `${JSON.stringify(result, null, 2)}\n`;
+  writeFileSync(file, file.endsWith(".gz") ? gzipSync(text) : text);
   return file;
 }

@@ -13,7 +13,7 @@ import { buildEveryGoProgram } from "../peers/go-programs.js";
 import { installPython } from "../peers/python/environment.js";
 import { workFolder } from "../processes.js";
 import { commandOf, measuredCommit, REPOSITORY, writeResult } from "../result-file.js";
-import { figures, headline, type Published, RESULTS, writePages } from "./page.js";
+import { figures, headline, type Published, RESULTS, resultFile, writePages } from "./page.js";
 import { PARTS, type Part } from "./parts.js";
 
 const TMPFS = 0x01021994;
@@ -85,7 +85,7 @@ async function publish(part: Part, elapsedS: () => number): Promise<void> {
     machine: { ...result.machine, load: loadBefore },
     durationS: elapsedS(),
   };
-  writeResult("", published, join(results, `${part.name}.json`));
+  writeResult("", published, join(results, resultFile(part.name)));
   if (flags.quick)
     writeFileSync(join(results, "pages.md"), `${headline(results)}\n${figures(results)}`);
   else writePages();

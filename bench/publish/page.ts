@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { gunzipSync } from "node:zlib";
 import type { Failover } from "../failover.js";
 import { headRow, type Load, peersOf, rate, row, title } from "../load/figures.js";
 import type { Report } from "../load/report.js";
@@ -34,9 +35,15 @@ export const DOCUMENT_RESULTS = [
 ] as const;
 type ResultName = PartName | (typeof DOCUMENT_RESULTS)[number] | "distant";
 
+/** The result of the silent faults lists every client of every trial, so it is compressed. */
+export const resultFile = (name: string): string =>
+  name === "silent-faults" ? `${name}.json.gz` : `${name}.json`;
+
 export function readResult(results: string, name: ResultName): Published | null {
-  const file = join(results, `${name}.json`);
-  return existsSync(file) ? (JSON.parse(readFileSync(file, "utf8")) as Published) : null;
+  const file = join(results, resultFile(name));
+  if (!existsSync(file)) return null;
+  const bytes = readFileSync(file);
+  return JSON.parse((file.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString()) as Published;
 }
 
 function hardware({ machine: { cpu, cores, memoryGib, node } }: Measured): string {
@@ -58,7 +65,7 @@ function origin(runs: readonly Measured[], subject = "These figures"): string {
 function runRow(name: ResultName, run: Published): readonly string[] {
   const versions = Object.entries(run.peers ?? {}).map(([peer, version]) => `${peer} ${version}`);
   return [
-    `[${name}](../bench/results/${name}.json)`,
+    `[${name}](../bench/results/${resultFile(name)})`,
     run.at.slice(0, 10),
     run.commit,
     run.machine.load.toFixed(1),

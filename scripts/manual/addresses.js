@@ -29,7 +29,7 @@ export const isImage = path => path.endsWith(".png");
  */
 export function addressOf(path) {
   if (path === "README.md") return "overview.html";
-  const address = path.replace(/^docs\//, "").toLowerCase();
+  const address = path.replace(/^docs\/|\.gz$/g, "").toLowerCase();
   if (isImage(path)) return address;
   return `${address.replace(/(^|\/)readme\.md$/, "$1index").replace(/\.md$/, "")}.html`;
 }

@@ -3,6 +3,7 @@
 // manual without a login, so it must never include a file that could hold an operator's secrets.
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { join, posix } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { addressOf, CONTENTS, isImage, linkTo } from "./addresses.js";
 import { codeBlock, escapeHtml } from "./html.js";
 import { renderMarkdown } from "./markdown.js";
@@ -33,7 +34,8 @@ function shownPath(root, path) {
  * @returns {import("./markdown.js").Content}
  */
 function render(root, path, resolve) {
-  const text = readFileSync(join(root, path), "utf8");
+  const bytes = readFileSync(join(root, path));
+  const text = (path.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString();
   if (path.endsWith(".md")) return renderMarkdown(text, resolve);
   const code = codeBlock(text, HIGHLIGHTED.test(path) ? posix.extname(path).slice(1) : "");
   return { title: path, html: `<h1>${escapeHtml(path)}</h1>\n${code}`, headings: [], passages: [] };

@@ -35,16 +35,10 @@ async function exists(link: string): Promise<boolean> {
 describe("the manual's search", () => {
   const passages = async (): Promise<Passage[]> => (await answerTo("docs/passages.json")).json;
 
-  test("leaves out the handbook and earlier releases, whose pages are still served", async () => {
+  test("leaves out the handbook, whose pages are still served", async () => {
     const indexed = new Set((await passages()).map(({ link }) => link.replace(/#.*/, "")));
-    const others = [
-      "architecture",
-      "internals/raft",
-      "src/state/index",
-      "bench/index",
-      "changelog",
-    ];
-    for (const page of [...others, "operating/older-upgrades"].map(name => `${name}.html`)) {
+    const others = ["architecture", "internals/raft", "src/state/index", "bench/index"];
+    for (const page of others.map(name => `${name}.html`)) {
       expect(indexed, page).not.toContain(page);
       expect(await exists(`docs/${page}`), page).toBe(true);
     }
@@ -53,13 +47,24 @@ describe("the manual's search", () => {
     expect((await answerTo("docs/guides/queues.html")).text).not.toContain('class="handbook"');
   });
 
-  test("covers the upgrade notes of only the newest release", async () => {
+  test("treats the upgrade notes of only the newest release as current", async () => {
     const { version } = readJson("package.json") as { version: string };
     const named = (await passages())
-      .filter(({ link }) => link.startsWith("operating/upgrades."))
+      .filter(({ link, isHistory }) => link.startsWith("operating/upgrades.") && !isHistory)
       .flatMap(({ title }) => title.match(/\d+\.\d+\.\d+/) ?? []);
     expect([...new Set(named)]).toEqual([version.replace("-dev", "")]);
   });
+
+  test.each(["changelog.", "operating/older-upgrades.", "operating/upgrades.html#queues-in-090"])(
+    "ranks %s after all current passages",
+    async start => {
+      const matches = (await indexPassages(await passages()))("queues");
+      const current = matches.filter(({ isHistory }) => !isHistory);
+      expect(matches.findIndex(({ link }) => link.startsWith(start))).toBeGreaterThanOrEqual(
+        current.length,
+      );
+    },
+  );
 
   test("has the answer to a question among the first three results", async () => {
     const find = await indexPassages(await passages());
@@ -75,6 +80,9 @@ describe("the manual's search", () => {
       ["which Python versions are supported?", "reference/compatibility.html#supported-runtimes"],
       ["can I skip a version?", "operating/upgrades.html#skipping-versions"],
       ["pause a queue", "guides/queues.html#pause-a-queue"],
+      ["list waiting jobs", "guides/queues.html#listing-and-clearing-items"],
+      ["add jobs in bulk", "guides/queues.html#pushing-a-batch"],
+      ["debounce a job", "guides/queues.html#debouncing-and-rescheduling"],
       ["change log level", "reference/configuration.html#log-level"],
       ["HOLDFAST_SCHEDULED_DATE", "reference/cli.html#holdfast_scheduled_date"],
     ] as const) {
@@ -147,6 +155,11 @@ describe("the manual's links", () => {
     const { text } = await answerTo(path);
     expect(text.split(` id="${anchor}"`)[1]?.split("</tr>")[0]).toContain(words);
   });
+});
+
+test("a compressed file is shown as text, at the address of the uncompressed file", async () => {
+  const { text } = await answerTo("docs/bench/results/silent-faults.json.html");
+  expect(text).toContain("npm run bench -- silent-faults");
 });
 
 test("the manual names the node's version, and has the web UI's policy", async () => {

@@ -1,8 +1,8 @@
 /** docs/PERFORMANCE.md and README.md show the figures of the files in bench/results. */
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { documents } from "../../bench/documents.js";
 import {
@@ -10,10 +10,11 @@ import {
   figures,
   headline,
   readResult,
+  resultFile,
   withFigures,
 } from "../../bench/publish/page.js";
 import { PARTS } from "../../bench/publish/parts.js";
-import { measuredCommit } from "../../bench/result-file.js";
+import { measuredCommit, writeResult } from "../../bench/result-file.js";
 import { ROOT, read } from "../tidy/repository.js";
 
 const RESULTS = join(ROOT, "bench/results");
@@ -22,10 +23,8 @@ const page = read("docs/PERFORMANCE.md");
 function folderWith(files: Readonly<Record<string, unknown>>, folder?: string): string {
   const root = folder ?? mkdtempSync(join(tmpdir(), "holdfast-figures-"));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  for (const [path, content] of Object.entries(files)) {
-    mkdirSync(dirname(join(root, path)), { recursive: true });
-    writeFileSync(join(root, path), JSON.stringify(content));
-  }
+  for (const [path, content] of Object.entries(files))
+    writeResult("", content as object, join(root, path));
   return root;
 }
 
@@ -53,9 +52,7 @@ describe("the published figures", () => {
   });
 
   test("leave no result file unused", () => {
-    const used = [...PARTS.map(({ name }) => name), ...DOCUMENT_RESULTS, "distant"].map(
-      name => `${name}.json`,
-    );
+    const used = [...PARTS.map(({ name }) => name), ...DOCUMENT_RESULTS, "distant"].map(resultFile);
     expect(readdirSync(RESULTS).filter(file => !used.includes(file))).toEqual([]);
   });
 
@@ -159,7 +156,7 @@ describe("the generator", () => {
     const folder = folderWith({
       "load.json": load,
       "failover.json": failover,
-      "silent-faults.json": { ...run, rounds: 3, discarded: 2, trials },
+      "silent-faults.json.gz": { ...run, rounds: 3, discarded: 2, trials },
     });
     expect(figures(folder)).toContain(
       "| list | 0.1 / 0.1 s | 1.3 / 1.7 s | 0.1 / 0.1 s | 0.1 / 0.1 s | 2/0/0/0 of 18 | 110 to 170 ms |",
