@@ -1,4 +1,4 @@
-// `npm run tags`. See "Making a release" in CONTRIBUTING.md.
+// `npm run tags`. See "Making a release" in docs/internals/releasing.md.
 import { ROOT } from "../test/commands.js";
 import { createTags, missingTags } from "./tags.js";
 

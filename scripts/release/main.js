@@ -1,4 +1,4 @@
-// `npm run release -- VERSION`. See "Making a release" in CONTRIBUTING.md.
+// `npm run release -- VERSION`. See "Making a release" in docs/internals/releasing.md.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
