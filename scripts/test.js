@@ -3,9 +3,9 @@
 import { cpuTimes } from "./test/cpu-times.js";
 import { pathOf, setUp } from "./test/programs.js";
 import { releasedTests } from "./test/released/suite.js";
-import { describeSuites, filesBySteps, select, testFiles } from "./test/selection.js";
+import { describeSuites, filesBySteps, filesOnNode20, select } from "./test/selection.js";
 import * as steps from "./test/steps.js";
-import { ON_NODE_20, SUITES } from "./test/suites.js";
+import { SUITES } from "./test/suites.js";
 import { Tally } from "./test/tally.js";
 
 /** @typedef {import("./test/suites.js").Suite} Suite */
@@ -14,8 +14,10 @@ const USAGE = `Usage:
   npm test                        the fast suites
   npm test -- NAME…               the named suites
   npm test -- --changed [COMMIT]  the fast suites, and those whose paths differ from COMMIT (HEAD)
-  npm test -- --all               all suites that CI runs
-  npm test -- --release           those, and the long suites of the release check`;
+  npm test -- --all               all suites outside the release check
+  npm test -- --release           those, and the long suites of the release check
+
+With --brief, as in CI, the suites leave out their slow files and variations.`;
 
 /** The share of their cases that random tests run in a fast run (see test/effort.ts). */
 const FAST_EFFORT = "0.2";
@@ -32,8 +34,9 @@ function selectOrExit() {
   return process.exit();
 }
 
-const { suites, isThorough } = selectOrExit();
+const { suites, isThorough, isBrief = false } = selectOrExit();
 const tally = new Tally(Boolean(process.env.CI));
+process.env.TEST_BRIEF = isBrief ? "1" : "";
 const env = { TEST_EFFORT: process.env.TEST_EFFORT ?? (isThorough ? "1" : FAST_EFFORT) };
 
 /** Installs what the suites need, and returns the suites that can run. */
@@ -56,7 +59,7 @@ async function runSuites() {
   if (!(await steps.build(tally))) return;
   // The simulator has no real timers, so it can take whatever CPU time the other steps leave.
   const simulating = hasStep(suites, "simulator") && steps.simulator(tally);
-  const files = filesBySteps(suites);
+  const files = filesBySteps(suites, isBrief);
   // The unit tests compute, whereas the smoke tests mostly wait.
   await Promise.all([
     hasStep(suites, "lint") && steps.lint(tally),
@@ -65,16 +68,15 @@ async function runSuites() {
   ]);
   const ready = await settingUp;
   if (ready.some(suite => suite.needs?.includes("python"))) await steps.compilePython();
-  const { withProcesses } = filesBySteps(ready);
+  const { withProcesses } = filesBySteps(ready, isBrief);
   await steps.vitest(tally, "tests with processes", withProcesses, { env, isShown: true });
-  const onNode20 = testFiles().filter(file => ON_NODE_20.some(start => file.startsWith(start)));
   // The tests of the clients mostly wait, so these steps run side by side.
   await Promise.all([
     hasStep(ready, "pytest") && steps.pytest(tally),
     hasStep(ready, "go") && steps.go(tally),
-    hasStep(ready, "java") && steps.java(tally),
+    hasStep(ready, "java") && steps.java(tally, isBrief),
     hasStep(ready, "node20") &&
-      steps.vitest(tally, "Node 20", onNode20, {
+      steps.vitest(tally, "Node 20", filesOnNode20(isBrief), {
         env: { TEST_EFFORT: FAST_EFFORT, TEST_SECOND_RUNTIME: "1" },
         node: pathOf("node20"),
       }),

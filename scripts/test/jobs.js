@@ -15,12 +15,16 @@ export const JOBS = new Map([
   ["simulation", ["simulator", "node20"]],
 ]);
 
+/** This job runs the suites of all jobs with their slow files and variations. */
+const FULL = "full";
+
 /** Each suite of the release check is a job of its own. */
-export const LONG_JOBS = SUITES.filter(suite => suite.isForRelease).map(({ name }) => name);
+export const LONG_JOBS = [FULL, ...SUITES.filter(one => one.isForRelease).map(({ name }) => name)];
 
 export const USAGE = `Usage:
-  .ci/run            the suites of all jobs
-  .ci/run --release  those, and the long suites of the release check
+  .ci/run            the suites of all jobs, without their slow files and variations
+  .ci/run full       those suites in full
+  .ci/run --release  those suites in full, and the long suites of the release check
   .ci/run NAME       one job, or one long suite
 
 Jobs:
@@ -35,10 +39,12 @@ Long suites:
  * @type {(args: readonly string[]) => readonly string[]}
  */
 export function testArguments([name, ...rest]) {
-  if (name === undefined) return ["--all"];
+  if (name === undefined) return ["--all", "--brief"];
   if (rest.length > 0) throw new Error("expected at most one argument");
   if (name === "--release") return ["--all", name];
-  const suites = LONG_JOBS.includes(name) ? [name] : JOBS.get(name);
+  if (name === FULL) return ["--all"];
+  if (LONG_JOBS.includes(name)) return [name];
+  const suites = JOBS.get(name);
   if (suites === undefined) throw new Error(`there is no job "${name}"`);
-  return suites;
+  return [...suites, "--brief"];
 }

@@ -3,9 +3,10 @@ import { execFileSync } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { FULL_RUN_ONLY, FULL_RUN_ONLY_ON_NODE_20 } from "./brief.js";
 import { ROOT } from "./commands.js";
 import { isTestCode, testCodeOf } from "./imports.js";
-import { SUITES } from "./suites.js";
+import { ON_NODE_20, SUITES } from "./suites.js";
 
 /** @typedef {import("./suites.js").Suite} Suite */
 
@@ -13,6 +14,7 @@ import { SUITES } from "./suites.js";
  * @typedef {object} Selection
  * @property {readonly Suite[]} suites
  * @property {boolean} isThorough Whether the random tests run all of their cases.
+ * @property {boolean} [isBrief] Whether slow files and variations are left out (brief.js).
  */
 
 const isTestFile = (/** @type {string} */ path) => /^test\/.*\.test\.ts$/.test(path);
@@ -37,14 +39,25 @@ const filesOf = suites => testFiles().filter(file => suites.some(suite => suite 
  * Divides the files of some suites among the runs of vitest.
  * @param {readonly Suite[]} suites
  */
-export function filesBySteps(suites) {
+export function filesBySteps(suites, isBrief = false) {
   const others = suites.filter(suite => !suite.runsWithUnit);
+  const wanted = (/** @type {readonly Suite[]} */ some) =>
+    filesOf(some).filter(file => !(isBrief && FULL_RUN_ONLY.includes(file)));
   return {
-    unit: filesOf(suites.filter(suite => suite.runsWithUnit)),
-    smoke: filesOf(others.filter(suite => suite.isFast)),
-    withProcesses: filesOf(others.filter(suite => !suite.isFast)),
+    unit: wanted(suites.filter(suite => suite.runsWithUnit)),
+    smoke: wanted(others.filter(suite => suite.isFast)),
+    withProcesses: wanted(others.filter(suite => !suite.isFast)),
   };
 }
+
+/** Leaves out the tests of distant nodes, which use virtual time and no sockets. */
+export const filesOnNode20 = (isBrief = false) =>
+  testFiles().filter(
+    file =>
+      ON_NODE_20.some(start => file.startsWith(start)) &&
+      !file.startsWith("test/api/distance/") &&
+      !(isBrief && FULL_RUN_ONLY_ON_NODE_20.includes(file)),
+  );
 
 /** @type {(suite: Suite, paths: readonly string[]) => boolean} */
 function isAffected(suite, paths) {
@@ -76,6 +89,14 @@ function changedSince(/** @type {string} */ commit) {
  * @returns {Selection}
  */
 export function select(args, changed = changedSince) {
+  const names = args.filter(arg => arg !== "--brief");
+  const selection = selectSuites(names, changed);
+  const isBrief = names.length === 0 || names.length < args.length;
+  return isBrief ? { ...selection, isThorough: false, isBrief } : selection;
+}
+
+/** @type {(args: readonly string[], changed: (commit: string) => readonly string[]) => Selection} */
+function selectSuites(args, changed) {
   const { values, positionals } = parseArgs({
     args: [...args],
     allowPositionals: true,

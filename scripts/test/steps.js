@@ -216,8 +216,9 @@ export async function goTests(tally, title, cwd, args) {
 const filesIn = (/** @type {string} */ folder) =>
   existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [];
 
-/** @param {Tally} tally */
-export const java = tally => maven(tally, "java", ROOT, ["-Pchecks,example,javadoc", "verify"]);
+/** @type {(tally: Tally, isBrief: boolean) => Promise<void>} */
+export const java = (tally, isBrief) =>
+  maven(tally, "java", ROOT, [isBrief ? "-Pchecks" : "-Pchecks,example,javadoc", "verify"]);
 
 /** @type {(tally: Tally, title: string, root: string, args: readonly string[]) => Promise<void>} */
 export async function maven(tally, title, root, args) {

@@ -246,10 +246,6 @@ export class FakeCoordinator implements Coordinator {
     return this.keys;
   }
 
-  workingBytes(): number {
-    return 0;
-  }
-
   versionToDelete() {
     return undefined;
   }

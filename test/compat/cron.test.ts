@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { nextTimes } from "../../src/cli/job/times.js";
 import * as current from "../../src/cron/index.js";
+import { variations } from "../effort.js";
 
 async function releasedCron(commit = ""): Promise<typeof current> {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-cron-"));
@@ -28,16 +29,19 @@ const STARTS = [
   ["Australia/Lord_Howe", "2024-10-05T12:00Z"],
 ] as const;
 
-test.each(PEER_RELEASES)("$version finds the same times for a stored ? and 0/5", async release => {
-  const released = await releasedCron(release.commit);
-  for (const text of CLOCKS.flatMap(clock => DAYS.map(days => `0 ${clock} ${days}`)))
-    for (const [zone, start] of STARTS) {
-      const times = ({ cronTimetable }: typeof current, expression: string): number[] =>
-        nextTimes(cronTimetable(expression, zone), Date.parse(start), 12);
-      const stored = current.parseCron(text).text;
-      expect(times(released, stored), `${text} in ${zone}`).toEqual(times(current, text));
-    }
-});
+test.each(variations(PEER_RELEASES))(
+  "$version finds the same times for a stored ? and 0/5",
+  async release => {
+    const released = await releasedCron(release.commit);
+    for (const text of CLOCKS.flatMap(clock => DAYS.map(days => `0 ${clock} ${days}`)))
+      for (const [zone, start] of STARTS) {
+        const times = ({ cronTimetable }: typeof current, expression: string): number[] =>
+          nextTimes(cronTimetable(expression, zone), Date.parse(start), 12);
+        const stored = current.parseCron(text).text;
+        expect(times(released, stored), `${text} in ${zone}`).toEqual(times(current, text));
+      }
+  },
+);
 
 test("0/2 in the hour follows the clock, instead of replacing a skipped time", () => {
   const timetable = current.cronTimetable("0 0 0/2 * * ?", "Europe/Berlin");

@@ -13,6 +13,7 @@ import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
+import { variations } from "../effort.js";
 import {
   type Asked,
   type Content,
@@ -57,18 +58,27 @@ const RETURNS = PEER_RELEASES.flatMap((release, at) =>
   PEER_RELEASES.slice(at).map(creator => ({ release, creator })),
 );
 
-const ROLLBACKS = RETURNS.map(({ release, creator }) => ({
-  title: `${release.version} reads this version's format ${creator.format}`,
-  isFirst: false,
-  async prepare(directory: string): Promise<Recording> {
-    const folder = join(directory, "recording");
-    mkdirSync(folder);
-    const { server, offline } = await programsOf(release);
-    const { server: first } = await programsOf(creator);
-    await promisify(execFile)(process.execPath, [MAKE, PROGRAMS.server, "current", folder, first]);
-    return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
-  },
-}));
+// A brief run returns to the previous release. A rollback runs old code, so one runtime is enough.
+const ROLLBACKS = (process.env.TEST_SECOND_RUNTIME === "1" ? [] : variations(RETURNS)).map(
+  ({ release, creator }) => ({
+    title: `${release.version} reads this version's format ${creator.format}`,
+    isFirst: false,
+    async prepare(directory: string): Promise<Recording> {
+      const folder = join(directory, "recording");
+      mkdirSync(folder);
+      const { server, offline } = await programsOf(release);
+      const { server: first } = await programsOf(creator);
+      await promisify(execFile)(process.execPath, [
+        MAKE,
+        PROGRAMS.server,
+        "current",
+        folder,
+        first,
+      ]);
+      return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
+    },
+  }),
+);
 
 const CASES = [...UPGRADES, ...ROLLBACKS];
 

@@ -8,6 +8,7 @@ import { ENTRY_FORMAT } from "../../src/state/index.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
+import { IS_BRIEF, variations } from "../effort.js";
 import { SMALL_SNAPSHOTS, withResponses, writeEverything } from "./everything.js";
 import { type Asked, expectSameResponses } from "./recorded.js";
 import { recorderFor } from "./recorder.js";
@@ -99,29 +100,34 @@ test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", asyn
   await stopAndCheck();
 });
 
-test("--to opens no other format, whichever release the node runs", async () => {
-  const cluster = await Cluster.plan(1);
-  onTestFinished(() => cluster.close());
-  const [node] = cluster.nodes as [Node];
-  async function startWith(format: number) {
-    const release = PEER_RELEASES.find(one => one.format === format);
-    node.start(release === undefined ? PROGRAMS.server : (await programsOf(release)).server);
-    await cluster.ready();
-  }
-  const outcomeOf = async (to: number) => [(await finalizeTo(node, to)).code, await formatOf(node)];
+// This test builds and runs the older releases.
+if (!IS_BRIEF)
+  test("--to opens no other format, whichever release the node runs", async () => {
+    const cluster = await Cluster.plan(1);
+    onTestFinished(() => cluster.close());
+    const [node] = cluster.nodes as [Node];
+    async function startWith(format: number) {
+      const release = PEER_RELEASES.find(one => one.format === format);
+      node.start(release === undefined ? PROGRAMS.server : (await programsOf(release)).server);
+      await cluster.ready();
+    }
+    const outcomeOf = async (to: number) => [
+      (await finalizeTo(node, to)).code,
+      await formatOf(node),
+    ];
 
-  await startWith(8);
-  await node.post("/v1/kv/put", { key: "k", value: "v" });
-  expect((await finalizeTo(node, 9)).err).toContain("no member with release 0.9.0");
-  await node.kill();
-  await startWith(ENTRY_FORMAT);
-  expect(await outcomeOf(9)).toEqual([4, 8]);
-  await node.kill();
-  await startWith(9);
-  expect(await outcomeOf(8)).toEqual([0, 8]);
-  expect((await finalizeTo(node, 10)).err).toContain("log format 9, not 10");
-  expect(await outcomeOf(9)).toEqual([0, 9]);
-});
+    await startWith(8);
+    await node.post("/v1/kv/put", { key: "k", value: "v" });
+    expect((await finalizeTo(node, 9)).err).toContain("no member with release 0.9.0");
+    await node.kill();
+    await startWith(ENTRY_FORMAT);
+    expect(await outcomeOf(9)).toEqual([4, 8]);
+    await node.kill();
+    await startWith(9);
+    expect(await outcomeOf(8)).toEqual([0, 8]);
+    expect((await finalizeTo(node, 10)).err).toContain("log format 9, not 10");
+    expect(await outcomeOf(9)).toEqual([0, 9]);
+  });
 
 /** Replaces the cluster with a copy that this version has saved and restored. */
 async function restore(cluster: Cluster): Promise<void> {
@@ -146,25 +152,28 @@ function unaffectedByLoad(reads: readonly Asked[]): Asked[] {
     .map(({ answer: { revision: _, ...answer } = {}, ...read }) => ({ ...read, answer }));
 }
 
-test.each(PEER_RELEASES)("a complete upgrade from $version can be rolled back", async release => {
-  const { cluster, released } = await startCluster(release);
-  const upgrading = await startLoad(cluster);
-  let upgraded = 0;
-  await upgrading.rollTo(PROGRAMS.server, async node => {
-    if (upgraded++ !== 1 || release.format === ENTRY_FORMAT) return;
-    // This node still runs the release, so the command must notice the upgraded member.
-    const { err } = await holdfast(node, "upgrade", "finalize", "--yes");
-    expect(err).toContain(`${node.name} runs ${release.version}, which is too old`);
-  });
-  await upgrading.stopAndCheck();
-  await restore(cluster);
+test.each(variations(PEER_RELEASES))(
+  "a complete upgrade from $version can be rolled back",
+  async release => {
+    const { cluster, released } = await startCluster(release);
+    const upgrading = await startLoad(cluster);
+    let upgraded = 0;
+    await upgrading.rollTo(PROGRAMS.server, async node => {
+      if (upgraded++ !== 1 || release.format === ENTRY_FORMAT) return;
+      // This node still runs the release, so the command must notice the upgraded member.
+      const { err } = await holdfast(node, "upgrade", "finalize", "--yes");
+      expect(err).toContain(`${node.name} runs ${release.version}, which is too old`);
+    });
+    await upgrading.stopAndCheck();
+    await restore(cluster);
 
-  const { takeSnapshots, rollTo, stopAndCheck } = await startLoad(cluster, "rollback");
-  const recorder = recorderFor(cluster.endpoints[0]!);
-  const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
-  const reads = unaffectedByLoad(await withResponses(recorder, content.reads));
-  await rollTo(released);
+    const { takeSnapshots, rollTo, stopAndCheck } = await startLoad(cluster, "rollback");
+    const recorder = recorderFor(cluster.endpoints[0]!);
+    const content = await writeEverything(recorder, () => takeSnapshots(cluster.nodes));
+    const reads = unaffectedByLoad(await withResponses(recorder, content.reads));
+    await rollTo(released);
 
-  for (const node of cluster.nodes) await expectSameResponses(node, reads);
-  await stopAndCheck();
-});
+    for (const node of cluster.nodes) await expectSameResponses(node, reads);
+    await stopAndCheck();
+  },
+);

@@ -3,13 +3,19 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { IS_BRIEF } from "../effort.js";
 import { ROOT } from "../tidy/repository.js";
 import { type Build, buildWorkers } from "./mixes/build.js";
 import { runMix } from "./mixes/mix.js";
 import { DISTURBANCES, describePlan, LANGUAGES, PROGRAMS, planOf, SIZES } from "./mixes/plan.js";
 
-const CI_SEEDS = "1-8";
-const { MIX_SEEDS = CI_SEEDS, MIX_BUILD, MIX_BASIC, MIX_PARALLEL = "2" } = process.env;
+const USUAL_SEEDS = "1-8";
+const {
+  MIX_SEEDS = IS_BRIEF ? "1-2" : USUAL_SEEDS,
+  MIX_BUILD,
+  MIX_BASIC,
+  MIX_PARALLEL = "2",
+} = process.env;
 /** Longer than a mix needs to report a stall, even if every probe times out. */
 const TIMEOUT_MS = 30 * 60_000;
 
@@ -24,8 +30,8 @@ function seedsOf(text: string): number[] {
   });
 }
 
-test("CI's seeds cover every program, language, size and disturbance", () => {
-  const plans = seedsOf(CI_SEEDS).map(seed => planOf(seed));
+test("the seeds of a full run cover every program, language, size and disturbance", () => {
+  const plans = seedsOf(USUAL_SEEDS).map(seed => planOf(seed));
   const tasks = plans.flatMap(plan => plan.tasks);
   const kinds = plans.flatMap(plan => plan.rounds.flat().map(({ kind }) => kind));
   expect(new Set(tasks.map(task => task.program))).toEqual(new Set(Object.keys(PROGRAMS)));

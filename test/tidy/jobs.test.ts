@@ -22,7 +22,7 @@ describe("the jobs", () => {
   });
 
   test("and the long suites run each suite of the release check exactly once", () => {
-    const names = [...JOBS.keys(), ...LONG_JOBS];
+    const names = LONG_JOBS;
     expect(suitesOf("--release")).toEqual(SUITES);
     expect(sorted(names.flatMap(name => suitesOf(name)))).toEqual(sorted(SUITES));
     expect(names.filter(name => !select(testArguments([name])).isThorough)).toEqual([]);
@@ -70,9 +70,10 @@ describe(".ci/run", () => {
   const env = { XDG_CACHE_HOME: folder, PATH: [bin, process.env.PATH].join(delimiter), CI: "" };
 
   test.each([
-    [[], "--all"],
+    [[], "--all --brief"],
+    [["full"], "--all"],
     [["--release"], "--all --release"],
-    [["simulation"], "simulator node20"],
+    [["simulation"], "simulator node20 --brief"],
     [["seeds"], "seeds"],
   ])("with the arguments %j installs the dependencies and tests %s", async (args, selection) => {
     const { ok, output } = await run([join(ROOT, ".ci/run"), ...args], { env });

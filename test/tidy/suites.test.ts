@@ -1,6 +1,7 @@
 /** The test runner: which suites it selects, and that nothing passes by being left out. */
 import { basename, dirname } from "node:path";
 import { describe, expect, test } from "vitest";
+import { FULL_RUN_ONLY, FULL_RUN_ONLY_ON_NODE_20 } from "../../scripts/test/brief.js";
 import { CpuTimes } from "../../scripts/test/cpu-times.js";
 import { countGo, countJunit, countVitest } from "../../scripts/test/reports.js";
 import { filesBySteps, select, suiteOf, testFiles } from "../../scripts/test/selection.js";
@@ -16,7 +17,7 @@ const selected = (args: string[], changed: string[] = []) =>
 describe("the table of suites", () => {
   test("names only paths that exist", () => {
     const starts = SUITES.flatMap(({ files = [], covers }) => [...files, ...covers]);
-    starts.push(...ON_NODE_20);
+    starts.push(...ON_NODE_20, ...FULL_RUN_ONLY, ...FULL_RUN_ONLY_ON_NODE_20);
     expect(starts.filter(start => !PATHS.some(path => path.startsWith(start)))).toEqual([]);
   });
 
@@ -62,6 +63,15 @@ describe("npm test", () => {
     expect([selected([]), select([]).isThorough]).toEqual([FAST, false]);
     expect(selected(["go", "cli"])).toEqual(["cli", "go"]);
     expect(select(["unit"]).isThorough).toBe(true);
+  });
+
+  test("is brief only by default or on request, and then still runs all fast suites", () => {
+    const isBrief = (...args: string[]) => select(args, () => []).isBrief === true;
+    expect([isBrief(), isBrief("--all", "--brief")]).toEqual([true, true]);
+    expect([isBrief("cli"), isBrief("--changed"), isBrief("--release")]).not.toContain(true);
+    expect(FULL_RUN_ONLY.filter(file => suiteOf(file)?.isFast)).toEqual([]);
+    const filesIn = (brief: boolean) => Object.values(filesBySteps(SUITES, brief)).flat();
+    expect([...filesIn(true), ...FULL_RUN_ONLY].sort()).toEqual(filesIn(false).sort());
   });
 
   test("leaves only the long suites to the release check, which runs every suite", () => {

@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { randomStream } from "../../../src/base/random.js";
+import { variations } from "../../effort.js";
 import { type Figures, PLACES, runCase, SITUATIONS } from "./cases.js";
 import { Sites } from "./sites.js";
 
@@ -37,21 +38,27 @@ const isWorse = (now: Figures, before: Figures): boolean =>
   now.done < (1 - TOLERANCE) * before.done ||
   now.meanMs > (1 + TOLERANCE) * before.meanMs + TOLERANCE_MS;
 
-describe.each(Object.entries(SITUATIONS))("%s", { timeout: 120_000 }, (name, situation) => {
-  test.each(PLACES)("the programs on the %s keep their rate and latency", async place => {
-    const figures = await runCase(situation, place);
-    const worse = Object.entries(figures).flatMap(([program, now]) => {
-      const key = `${name}/${place}/${program}`;
-      const before = TRADED[key] ?? RECORDED.get(key)!;
-      return isWorse(now, before) ? [{ program, before, now }] : [];
+describe.each(variations(Object.entries(SITUATIONS), 5))(
+  "%s",
+  { timeout: 120_000 },
+  (name, situation) => {
+    test.each(PLACES)("the programs on the %s keep their rate and latency", async place => {
+      const figures = await runCase(situation, place);
+      const worse = Object.entries(figures).flatMap(([program, now]) => {
+        const key = `${name}/${place}/${program}`;
+        const before = TRADED[key] ?? RECORDED.get(key)!;
+        return isWorse(now, before) ? [{ program, before, now }] : [];
+      });
+      expect(worse).toEqual([]);
+      expect(figures["local prefix reads"]?.meanMs).toBe(0);
+      // The mean across an outage depends on how often a program reads.
+      if (situation.hasOutage) return;
+      expect(figures["prefix reads"]?.meanMs).toBeLessThan(
+        1.5 * figures["small reads"]!.meanMs + 2,
+      );
     });
-    expect(worse).toEqual([]);
-    expect(figures["local prefix reads"]?.meanMs).toBe(0);
-    // The mean across an outage depends on how often a program reads.
-    if (situation.hasOutage) return;
-    expect(figures["prefix reads"]?.meanMs).toBeLessThan(1.5 * figures["small reads"]!.meanMs + 2);
-  });
-});
+  },
+);
 
 test.each<[string, (sites: Sites) => Sites["syncMs"]]>([
   ["all disks have just become slow", () => () => 30],

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../../src/state/index.js";
 import { startOnFormat } from "../../../../src/testing/cluster.js";
+import { variations } from "../../../effort.js";
 import { type Outcome, outcomeOf } from "./outcome-run.js";
 
 const rows = readFileSync(new URL("outcomes.tsv", import.meta.url), "utf8")
@@ -35,7 +36,7 @@ const cells = rows.flatMap(row =>
   ]),
 );
 
-test.each(cells)(
+test.each(variations(cells, 7))(
   "format %s, %s: %s attempts, handlers of %s s, groups: %s, concurrency %s",
   async (format, cause, attempts, handlerS, groups, concurrency, before, last, named, newer) => {
     const t = await startOnFormat(Number(format), { nodes: 1 });
