@@ -42,13 +42,14 @@ const longestKey = (_: World, n: number) => ({
   dedupeKey: padded(n, LIMITS.textBytes),
 });
 
-const replacements = (world: World) => ({
+const keyedBatch = (dedupeMode: "replace" | "latest") => (world: World) => ({
   name: "keyed",
   items: times(world.scaled(LIMITS.itemsPerPush), n => {
     const { dedupeKey } = longestKey(world, n);
-    return { value: "", group: dedupeKey, dedupeKey, dedupeMode: "replace" as const };
+    return { value: "", group: dedupeKey, dedupeKey, dedupeMode };
   }),
 });
+const replacements = keyedBatch("replace");
 
 const withLongestKeys = {
   prepare: async (world: World) => void (await world.call("queue.push", replacements(world))),
@@ -74,6 +75,7 @@ export const QUEUE_CASES: Cases<"queue" | "sequence"> = {
   "queue.push": [
     inState("small", "most labels", labelled),
     inState("small", "most replacements", replacements),
+    inState("small", "most latest values", keyedBatch("latest")),
     inState("small", "most items", world => ({
       name: TEXT,
       items: times(world.scaled(LIMITS.itemsPerPush), () => {

@@ -123,9 +123,16 @@ export class QueueCommands {
         dice.maybe(2, () => ({
           // A key that another tenant holds is rejected, so most keys are a tenant's own.
           dedupeKey: dice.in(6) ? "k" : (labels.t ?? dice.one("k", "l")),
-          dedupeMode: dice.one(...(["untilFinished", "replace"] as const)),
+          ...this.#mode(),
         }))),
     };
+  }
+
+  #mode(): Partial<PushedItem> {
+    const { dice, log } = this;
+    if (log.format < SINCE.latestValues || dice.in(2))
+      return { dedupeMode: dice.one(...(["untilFinished", "replace"] as const)) };
+    return { dedupeMode: "latest", ...dice.maybe(3, () => ({ maxDelayMs: dice.one(700, 1_500) })) };
   }
 
   #keys(name: string): Weighted[] {
@@ -156,7 +163,16 @@ export class QueueCommands {
       { onlyDead: false },
       { onlyDead: false, onlyDelayed: true as const },
     );
+    const purgeWaiting = (): Command => ({
+      kind: "queue.purgeWaiting",
+      name,
+      ids: dice.in(2) ? [] : [id(), id()],
+      beforeId: dice.in(4) ? id() : 0,
+      ...dice.maybe(2, () => ({ includeDelayed: true as const })),
+      ...dice.one({}, {}, { group: dice.one("g", "h") }, { tenant: dice.one("a", "b") }),
+    });
     return [
+      [this.log.format >= SINCE.purgeWaiting ? 3 : 0, purgeWaiting],
       [4, () => ({ kind: "queue.requeue", name, ids: ids() })],
       [4, () => ({ kind: "queue.purge", name, ids: ids(), ...only })],
       [4, () => ({ kind: "queue.configure", name, settings: this.#settings(), ...this.#reason() })],
