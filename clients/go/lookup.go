@@ -35,8 +35,8 @@ func isUnknownName(err error) bool {
 }
 
 // lookUp resolves the endpoint's host, and forgets the addresses that the answer contradicts.
-func (c *Client) lookUp(ctx context.Context, endpoint int, host string) lookupResult {
-	found, err := c.settings.lookup(ctx, host)
+func (c *Client) lookUp(endpoint int, host string) lookupResult {
+	found, err := c.settings.lookup(c.closed, host)
 	result := lookupResult{err: err}
 	for _, ip := range found {
 		result.addresses = append(result.addresses, ip.String())
@@ -54,10 +54,9 @@ func (a *attempt) resolve(ctx context.Context, host string) ([]string, error) {
 	if corrected := a.correctedAddresses(); len(corrected) > 0 {
 		return corrected, nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	// A late lookup continues, because the next attempt needs its answer if the node has moved.
 	results := make(chan lookupResult, 1)
-	go func() { results <- c.lookUp(ctx, a.endpoint, host) }()
+	go func() { results <- c.lookUp(a.endpoint, host) }()
 	// A working resolver should win, because its result is current.
 	patience := time.Second
 	c.locked(a.ctx, func() { patience = clamp(c.leaseTimeLeft()/10, offerInterval, time.Second) })
@@ -72,6 +71,8 @@ func (a *attempt) resolve(ctx context.Context, host string) ([]string, error) {
 				}
 			}
 			return result.addresses, result.err
+		case <-ctx.Done():
+			return nil, ctx.Err()
 		case <-offer.C:
 			if earlier := a.earlierAddresses(host); len(earlier) > 0 {
 				return earlier, nil
@@ -132,7 +133,7 @@ func (a *attempt) checkEarlierAddress(cn *conn, err error) error {
 // confirmAddress repeats the lookup until DNS answers, and closes cn if host has lost the address.
 func (c *Client) confirmAddress(cn *conn, host, address string) {
 	for {
-		result := c.lookUp(c.closed, cn.endpoint, host)
+		result := c.lookUp(cn.endpoint, host)
 		if result.err == nil || isUnknownName(result.err) {
 			if !slices.Contains(result.addresses, address) {
 				c.locked(c.closed, func() { c.link.correctedAt[cn.endpoint] = time.Now() })

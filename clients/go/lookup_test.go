@@ -64,6 +64,25 @@ func TestFailureOfDNSDoesNotCostALock(t *testing.T) {
 	}
 }
 
+func TestSlowResolverLeadsToANodeThatHasMoved(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		slowly := func(address string) resolver {
+			return func(ctx context.Context, host string) ([]net.IPAddr, error) {
+				if !sleep(ctx, 1200*time.Millisecond) {
+					return nil, ctx.Err()
+				}
+				return resolvingTo(address)(ctx, host)
+			}
+		}
+		_, held, current := cutHolder(v, slowly("127.0.0.10"))
+		v.set(0, down)
+		pass(5500 * time.Millisecond)
+		current.Store(slowly("127.0.0.11"))
+		pass(time.Minute)
+		wantEqual(v.t, "the lock's error", held.Err(), nil)
+	})
+}
+
 func TestSlowResolverWithRotatingAddressesCausesOneMoreReconnect(t *testing.T) {
 	inVirtualCluster(t, false, func(v *virtualCluster) {
 		c := must(Connect(Options{Endpoints: []string{"all0"}, Dial: v.dial, Logger: quiet, TTL: 5 * time.Second}))
@@ -73,7 +92,8 @@ func TestSlowResolverWithRotatingAddressesCausesOneMoreReconnect(t *testing.T) {
 			if !sleep(ctx, 700*time.Millisecond) {
 				return nil, ctx.Err()
 			}
-			return resolvingTo([]string{"127.0.0.11", "127.0.0.10"}[lookups.Add(1)%2])(ctx, host)
+			// A reconnect makes two lookups, of which the first is late and the second confirms.
+			return resolvingTo([]string{"127.0.0.10", "127.0.0.11"}[lookups.Add(1)/2%2])(ctx, host)
 		}
 		held := must(c.Lock("a").Acquire(context.Background()))
 		pass(2 * time.Second)

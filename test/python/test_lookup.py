@@ -74,6 +74,25 @@ def test_an_unknown_name_has_no_earlier_address():
     asyncio.run(main())
 
 
+def test_a_late_answer_serves_the_next_attempt():
+    class Urgent:
+        def on_late_lookup(self, known, _waited_ms):
+            return known
+
+    async def main():
+        known, answers = {("a", 1): {"127.0.0.1": ()}}, []
+
+        def resolve(_host, _port):
+            answers.append(asyncio.Future())
+            return asyncio.shield(answers[-1])
+
+        assert list(await lookup.Lookup("a", 1, resolve, known).targets(Urgent())) == ["127.0.0.1"]
+        answers[0].set_result([(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.2", 1))])
+        assert list(await lookup.Lookup("a", 1, resolve, known).targets(Urgent())) == ["127.0.0.2"]
+
+    asyncio.run(main())
+
+
 @pytest.mark.parametrize("answer", ["127.0.0.1", "127.0.0.2"])
 def test_an_answer_that_closes_a_connection_serves_the_reconnect(answer):
     class Urgent:

@@ -69,20 +69,19 @@ class Lookup:
             return last
         loop = asyncio.get_running_loop()
         lookup, began = loop.create_task(self._current()), loop.time()
-        try:
-            while True:
-                await asyncio.wait([lookup], timeout=OFFER_EVERY)
-                if lookup.done() and lookup.exception() is None:
-                    return lookup.result()
-                earlier = self._known.get(self._name, {})
-                waited_ms = FOREVER if lookup.done() else (loop.time() - began) * 1000
-                if usable := events.on_late_lookup(list(earlier), waited_ms):
-                    self.is_confirmed = False
-                    return {address: earlier[address] for address in usable}
-                if lookup.done():
-                    return lookup.result()
-        finally:
-            lookup.cancel()
+        # A late lookup continues, because the next attempt needs its answer if the node has moved.
+        lookup.add_done_callback(lambda task: task.cancelled() or task.exception())
+        while True:
+            await asyncio.wait([lookup], timeout=OFFER_EVERY)
+            if lookup.done() and lookup.exception() is None:
+                return lookup.result()
+            earlier = self._known.get(self._name, {})
+            waited_ms = FOREVER if lookup.done() else (loop.time() - began) * 1000
+            if usable := events.on_late_lookup(list(earlier), waited_ms):
+                self.is_confirmed = False
+                return {address: earlier[address] for address in usable}
+            if lookup.done():
+                return lookup.result()
 
     async def contradicts(self, address: str) -> bool:
         """Repeats the lookup until DNS answers, and returns whether the name has lost `address`."""
