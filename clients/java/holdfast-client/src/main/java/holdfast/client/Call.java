@@ -137,9 +137,9 @@ final class Call implements AutoCloseable {
     onRetry = listener;
   }
 
-  /** Whether the last response was not a node's. */
-  boolean wasAnsweredByProxy() {
-    return proxyStatus != 0;
+  /** The status of the last response if that response was not a node's, or else 0. */
+  int proxyStatus() {
+    return proxyStatus;
   }
 
   /** Whether the last response was a proxy's, with a status from 400 to 499. */

@@ -66,7 +66,7 @@ abstract class ClaimedHold extends BaseHold {
   private void record(String operation, Fields params) {
     try (var call = new Call(core.transport, operation)) {
       call.concerns(state.lease.id, params);
-      call.onRetry(new UnrecordedResult(state, call, this::askIfHeld)::failed);
+      call.onRetry(new UnrecordedResult(state, call, this::askOnceIfHeld)::failed);
       Threads.uninterruptibly(() -> call.send(params, 0, Clock.NEVER));
     } finally {
       state.blockedResult = null;
@@ -76,6 +76,15 @@ abstract class ClaimedHold extends BaseHold {
   /** Throws {@link LockLostException} if the cluster says that the claim has ended. */
   void askIfHeld() {
     core.transport.callOn(state.lease.id, "kv.txn", Fields.of("heldBy", guard()), 0);
+  }
+
+  /** Makes no retries, because they would delay the result that is waiting to be resent. */
+  private void askOnceIfHeld() {
+    Fields params = Fields.of("heldBy", guard());
+    try (var call = new Call(core.transport, "kv.txn")) {
+      call.concerns(state.lease.id, params);
+      Threads.uninterruptibly(() -> call.attempt(Json.write(params.map()), Call.PATIENCE_MS));
+    }
   }
 
   /** Returns the parameter {@code heldBy} for this hold. */

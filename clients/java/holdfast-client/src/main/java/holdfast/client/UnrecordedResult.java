@@ -29,10 +29,14 @@ final class UnrecordedResult {
   /** Called before each retry. Throws if the result can no longer be recorded. */
   void failed(HoldfastException failure) {
     long now = Clock.now();
+    int status = call.proxyStatus();
+    // A rate limit passes, and checks would use it up.
+    boolean isSuspect = status != 0 && status != 429 && now >= beganMs + PATIENCE_MS;
     // A proxy also answers during an outage, but then the check fails too.
-    boolean isBlocked = call.wasAnsweredByProxy() && hasCheckPassed;
-    // A gateway that rejects the request's path also rejects the check.
-    boolean isReported = isBlocked || (call.wasRejectedByProxy() && now >= beganMs + PATIENCE_MS);
+    boolean isBlocked = isSuspect && hasCheckPassed;
+    // A gateway that rejects the request's path also rejects the check. Some proxies answer 404
+    // while they have no ready backend.
+    boolean isReported = isBlocked || (isSuspect && call.wasRejectedByProxy() && status != 404);
     String message =
         "the result of " + state.name + " is still not recorded; retrying: " + failure.getMessage();
     state.blockedResult = isReported ? failure.withMessage(message) : null;
@@ -40,7 +44,7 @@ final class UnrecordedResult {
       warnsAtMs = now + WARNING_INTERVAL_MS;
       Threads.LOG.log(WARNING, message);
     }
-    hasCheckPassed = call.wasAnsweredByProxy() && now >= beganMs + PATIENCE_MS && check(isBlocked);
+    hasCheckPassed = isSuspect && check(isBlocked);
   }
 
   /** Returns whether the cluster has answered. */

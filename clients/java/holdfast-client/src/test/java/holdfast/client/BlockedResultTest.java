@@ -19,12 +19,15 @@ import java.util.logging.Logger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** A gateway rejects large requests, and forwards all others. */
 class BlockedResultTest extends QueueFixture {
   private final ExecutorService threads = Executors.newCachedThreadPool();
   private final AtomicInteger rejections = new AtomicInteger();
   private final AtomicInteger checks = new AtomicInteger();
+  private final AtomicInteger results = new AtomicInteger();
   private volatile boolean rejectsAll;
   private volatile String rejectedPath = "";
   private volatile int status = 403;
@@ -38,6 +41,8 @@ class BlockedResultTest extends QueueFixture {
       int answer = status;
       if (new String(body, UTF_8).startsWith("{\"heldBy")) {
         checks.incrementAndGet();
+      } else if (exchange.getRequestURI().getPath().equals("/v1/kv/txn")) {
+        results.incrementAndGet();
       }
       boolean isRejected = exchange.getRequestURI().getPath().equals(rejectedPath);
       if ((isRejected || rejectsAll || body.length > 8192) && answer != 200) {
@@ -85,13 +90,28 @@ class BlockedResultTest extends QueueFixture {
     assertThat(workerStatus().error().orElseThrow()).hasMessageContaining("status " + status);
   }
 
-  @Test
-  void anOutageBehindTheGatewayLeavesTheWorkerRunning() {
-    status = 502;
+  @ParameterizedTest
+  @ValueSource(ints = {502, 404})
+  void anOutageBehindTheGatewayLeavesTheWorkerRunning(int answer) {
+    status = answer;
     rejectsAll = true;
     call.finishWith(item -> item.ackWith(AckStep.delete(name)));
     int before = checks.get();
+    until(() -> checks.get() > before);
+    int resent = results.get();
     until(() -> checks.get() > before + 3);
+    assertThat(results.get()).as("a resend between any two checks").isGreaterThan(resent + 1);
+    assertThat(workerStatus().state()).isEqualTo(State.RUNNING);
+  }
+
+  @Test
+  void aRateLimitCausesNoChecksAndLeavesTheWorkerRunning() {
+    status = 429;
+    rejectedPath = "/v1/kv/txn";
+    call.finishWith(item -> item.ackWith(AckStep.delete(name)));
+    // The pauses before so many requests exceed the patience of three seconds.
+    until(() -> results.get() > 11);
+    assertThat(checks).hasValue(0);
     assertThat(workerStatus().state()).isEqualTo(State.RUNNING);
   }
 
