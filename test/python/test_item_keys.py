@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import enum
+
 import pytest
 
 from holdfast_client import Cancellation, HoldfastError
@@ -58,3 +60,12 @@ def test_a_missing_key_or_an_unknown_mode_is_rejected(holdfast):
                 call(key)
     with pytest.raises(HoldfastError, match="dedupe_mode must be"):
         queue.push(1, dedupe_key=KEY, dedupe_mode="debounce")
+
+
+def test_a_mode_can_be_a_member_of_a_string_enum(holdfast):
+    class Mode(str, enum.Enum):
+        REPLACE = "replace"
+
+    queue = holdfast.queue("q")
+    pushed = [queue.push(n, dedupe_key=KEY, dedupe_mode=Mode.REPLACE) for n in (1, 2)]
+    assert [item["id"] for item in queue.items()] == [pushed[1].id]

@@ -38,4 +38,5 @@ def mode_field(mode: object, dedupe_key: object) -> str:
     if mode not in ("until_finished", "latest", "replace"):
         raise invalid("dedupe_mode", f'"until_finished", "latest" or "replace", not {mode!r:.60}')
     checked_key(dedupe_key)
-    return "untilFinished" if mode == "until_finished" else str(mode)
+    # `mode` may be a member of a string enum, whose `str` is not its value.
+    return "latest" if mode == "latest" else "replace" if mode == "replace" else "untilFinished"
