@@ -5,6 +5,7 @@
 export {
   BYTE_ORDER_MARK,
   isContent,
+  isValue,
   MARK_BYTES,
   MAX_EXACT_BYTES,
   takesGrantKey,

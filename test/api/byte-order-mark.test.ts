@@ -40,9 +40,9 @@ test("a decoder that keeps marks gets the original frame", () => {
   expect(unpackMarked(frame, [0], exact)).toBe(LONG);
 });
 
-test("over msgpack, a long name loses one mark, and content keeps its mark", () => {
+test("over msgpack, a long name or value loses one mark, and other content keeps its mark", () => {
   const [kept, lost] = [asBytes(LONG), LONG.slice(1)];
-  const texts = "prevValue progress note output command description why".split(" ");
+  const texts = "progress note output command description why".split(" ");
   for (const field of texts) expect(received({ [field]: LONG })).toEqual({ [field]: kept });
   const params = { name: LONG, key: SHORT, names: [LONG], group: `\ufeff${LONG}`, error: LONG };
   const items = [{ value: LONG, labels: { value: LONG } }];
@@ -52,8 +52,9 @@ test("over msgpack, a long name loses one mark, and content keeps its mark", () 
     names: [lost],
     group: kept,
     error: kept,
-    items: [{ value: kept, labels: { value: lost } }],
+    items: [{ value: lost, labels: { value: lost } }],
   });
+  expect(received({ prevValue: LONG })).toEqual({ prevValue: lost });
   expect(received({ name: LONG }, new FieldCodec(nodeBytes, "json"))).toEqual({ name: kept });
 });
 

@@ -51,10 +51,11 @@ describe.each(COMBINATIONS)("a client that is %s", first => {
     for (const other of COMBINATIONS) expect(await ask(programs[other], "get", key)).toBe(first);
   });
 
-  test("stores the mark of a value, unless both are old", async () => {
+  test("reads the value that it has stored, so that it can compare the value", async () => {
     const value = marked(200);
     await programs[first].ask("put", first, value);
     const stored = await ask(programs["new at old"], "get", first);
-    expect(stored).toBe(first === "old at old" ? value.slice(1) : value);
+    expect(stored).toBe(first.startsWith("old") ? value.slice(1) : value);
+    expect(await ask(programs[first], "get", first)).toBe(stored);
   });
 });

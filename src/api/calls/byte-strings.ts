@@ -3,7 +3,7 @@
  * text becomes the byte string of its UTF-8 encoding and binary data becomes the byte string of its
  * bytes. Responses are converted back. Most values need no change and are not copied.
  */
-import { BYTE_FIELDS, isContent, MARK_BYTES, MAX_EXACT_BYTES } from "holdfast-protocol";
+import { BYTE_FIELDS, isContent, isValue, MARK_BYTES, MAX_EXACT_BYTES } from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
 import type { OnMarkedName } from "./marked-names.js";
 
@@ -107,11 +107,11 @@ export class FieldCodec {
     return isAscii(text) ? text : this.#bytes.utf8Encode(text);
   }
 
-  /** See byte-order-mark.ts in the protocol for why some names lose their mark. */
+  /** See byte-order-mark.ts in the protocol for why long names and values lose their mark. */
   #parameterOf(field: string, text: string): string {
     const bytes = this.asByteString(text);
-    if (!bytes.startsWith(MARK_BYTES) || isContent(field)) return bytes;
-    this.#onMarkedName?.(field, text);
+    if (!bytes.startsWith(MARK_BYTES) || (isContent(field) && !isValue(field))) return bytes;
+    if (!isValue(field)) this.#onMarkedName?.(field, text);
     if (this.#json || bytes.length <= MAX_EXACT_BYTES) return bytes;
     return this.asByteString(text.slice(1));
   }
