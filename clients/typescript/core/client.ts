@@ -47,7 +47,7 @@ import { PartitionsImpl } from "./partition/partitions.js";
 import { type Platform, randomId } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";
-import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
+import type { ClientQueue, QueueCodec, Sequence } from "./queue/queue-types.js";
 import { Call, genericPolicy } from "./request/call.js";
 import { noLocalNode, refusedByAll } from "./request/failures.js";
 import { Requests } from "./request/requests.js";
@@ -208,7 +208,7 @@ class ClientImpl implements Client {
     return listJobs(this.#context, options);
   }
 
-  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T> {
+  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): ClientQueue<T> {
     return new QueueImpl(this.#context, this.#session, name, options);
   }
 

@@ -1,7 +1,7 @@
 /** `queue groups|items|requeue|purge`. */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { Client, ItemsOptions as Listing, QueueGroup, StoredItem } from "holdfast-client";
+import type { Client, ListingOptions, QueueGroup, StoredItem } from "holdfast-client";
 import { formatDuration, withoutStack } from "holdfast-protocol";
 import { isoTime } from "../../cron/index.js";
 import { EMPTY_PREFIX, removeAll } from "../bulk.js";
@@ -128,7 +128,7 @@ interface ItemsOptions extends FilterOptions {
   readonly limit?: number;
 }
 
-type State = NonNullable<Listing["state"]>;
+type State = NonNullable<ListingOptions["state"]>;
 
 const STATES: readonly State[] = ["waiting", "ready", "blocked", "delayed", "claimed", "dead"];
 

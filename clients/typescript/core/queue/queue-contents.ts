@@ -11,7 +11,7 @@ import type {
   GroupFilter,
   GroupsOptions,
   ItemFilter,
-  ItemsOptions,
+  ListingOptions,
   PurgeOptions,
   QueueGroup,
   QueueGroups,
@@ -43,7 +43,7 @@ export class QueueContents {
     return { groups: items, total: Number(ok.total) };
   }
 
-  async *items(options: ItemsOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
+  async *items(options: ListingOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
     const { state, group, tenant } = options;
     const { log } = this.#context;
     // Released programs pass other options silently. Only a missed tenant exposes foreign items.

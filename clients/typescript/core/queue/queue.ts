@@ -16,18 +16,18 @@ import { QueuePushes } from "./queue-pushes.js";
 import { configureTenants, limitTenant, listTenants } from "./queue-tenants.js";
 import type {
   ClaimOptions,
+  ClientQueue,
   DropKeysOptions,
   GroupsOptions,
   Item,
   ItemFilter,
-  ItemsOptions,
+  ListingOptions,
   NextOptions,
   PurgeOptions,
   PushAllOptions,
   PushCallOptions,
   Pushed,
   PushOptions,
-  Queue,
   QueueCodec,
   QueueExpectation,
   QueueGroups,
@@ -63,7 +63,7 @@ const WORK_OPTIONS = new Set([
 ]);
 const WORKER_TTL_MS = 30_000;
 
-export class QueueImpl<T> implements Queue<T> {
+export class QueueImpl<T> implements ClientQueue<T> {
   readonly name: string;
   readonly #context: ClientContext;
   readonly #session: SessionImpl;
@@ -137,7 +137,7 @@ export class QueueImpl<T> implements Queue<T> {
     return this.#contents.groups(options);
   }
 
-  items(options?: ItemsOptions): AsyncIterable<StoredItem> {
+  items(options?: ListingOptions): AsyncIterable<StoredItem> {
     return this.#contents.items(options);
   }
 
