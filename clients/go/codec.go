@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"math"
 	"reflect"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -94,7 +95,9 @@ func hiddenStruct(v reflect.Value) (found reflect.Type) {
 			field := v.Type().Field(i)
 			isHidden = isHidden && !field.IsExported() && !field.Anonymous
 			// An embedded struct, such as a sync.Mutex, is not encoded as an object of its own.
-			if field.IsExported() && !field.Anonymous && field.Tag.Get("json") != "-" {
+			// A field with omitzero may have been omitted although it is not empty.
+			tag := field.Tag.Get("json")
+			if field.IsExported() && !field.Anonymous && tag != "-" && !strings.Contains(tag, ",omitzero") {
 				found = hiddenStruct(v.Field(i))
 			}
 		}

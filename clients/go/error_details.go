@@ -44,28 +44,7 @@ func panickedFrames() (lines []string) {
 
 // errorDetails returns the types and messages of err and its causes, and the first frames of a panic.
 func errorDetails(err error) string {
-	chain := causesOf(err)
-	details := ""
-	for i, one := range chain {
-		kind, message := fmt.Sprintf("%T", one), one.Error()
-		if panicked, ok := one.(*panicError); ok {
-			kind, message = "panic", fmt.Sprint(panicked.value)
-		}
-		var parts []string
-		if !strings.HasPrefix(kind, "*errors.") && !strings.HasPrefix(kind, "*fmt.") {
-			parts = append(parts, kind) // The types of errors.New and fmt.Errorf say nothing.
-		}
-		// A wrapper usually repeats the message of its cause.
-		if message = strings.Join(strings.Fields(message), " "); !strings.Contains(details, message) {
-			parts = append(parts, message)
-		}
-		text := strings.Join(parts, ": ")
-		if i > 0 && text != "" {
-			text = "; caused by " + text
-		}
-		details += clipped(text, (summaryBytes-len(details))/(len(chain)-i))
-	}
-	details += stackMarker
+	details := summaryOf(causesOf(err)) + stackMarker
 	if panicked := (*panicError)(nil); errors.As(err, &panicked) {
 		for _, line := range panicked.frames {
 			if len(details+line) > maxRemarkBytes {
@@ -75,6 +54,37 @@ func errorDetails(err error) string {
 		}
 	}
 	return details
+}
+
+func summaryOf(chain []error) (summary string) {
+	var texts []string
+	for _, one := range chain {
+		kind, message := fmt.Sprintf("%T", one), one.Error()
+		if panicked, ok := one.(*panicError); ok {
+			kind, message = "panic", fmt.Sprint(panicked.value)
+		}
+		var parts []string
+		if !strings.HasPrefix(kind, "*errors.") && !strings.HasPrefix(kind, "*fmt.") {
+			parts = append(parts, kind) // The types of errors.New and fmt.Errorf say nothing.
+		}
+		// A wrapper usually repeats the message of its cause.
+		message = strings.Join(strings.Fields(message), " ")
+		if !strings.Contains(strings.Join(texts, ""), message) {
+			parts = append(parts, message)
+		}
+		text := strings.Join(parts, ": ")
+		if len(texts) == 0 {
+			texts = append(texts, text)
+		} else if text != "" {
+			texts = append(texts, "; caused by "+text)
+		}
+	}
+	for i, text := range texts {
+		// A text gets an equal share, or all that the later texts leave.
+		room, later := summaryBytes-len(summary), len(strings.Join(texts[i+1:], ""))
+		summary += clipped(text, max(room/(len(texts)-i), room-later))
+	}
+	return summary
 }
 
 // clipped cuts out the middle, because a long message often ends with its reason.

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"reflect"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 )
@@ -79,3 +81,21 @@ type wrapsNil struct{}
 
 func (wrapsNil) Error() string { return "wraps nil" }
 func (wrapsNil) Unwrap() error { return (*fs.PathError)(nil) }
+
+func TestErrorDetailsCutNoMessageThatFits(t *testing.T) {
+	err := errors.New(strings.Repeat("x", 400))
+	for range 3 {
+		err = fmt.Errorf("step: %w", err)
+	}
+	wantEqual(t, "the details", errorDetails(err), err.Error()+stackMarker)
+}
+
+type omittedParent struct {
+	Parent *omittedParent `json:",omitzero"`
+}
+
+func TestTheSearchForHiddenStructsSkipsFieldsThatMayBeOmitted(t *testing.T) {
+	value := &omittedParent{}
+	value.Parent = value
+	wantEqual(t, "the hidden struct", hiddenStruct(reflect.ValueOf(value)) == nil, true)
+}

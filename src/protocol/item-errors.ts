@@ -13,6 +13,9 @@ export const withoutStack = (error: string): string => error.split(STACK_MARKER,
 export const withoutEmptyStack = (error: string): string =>
   error.endsWith(STACK_MARKER) ? withoutStack(error) : error;
 
+/** A client's cut in a long message can separate a secret from the text that identifies it. */
+const AROUND_CUT = /(?<![^ ])[^ ]* \.\.\. .*?(?=; caused by |$)/gs;
+
 /**
  * Returns the error for readers who may not read items. The details of an error lose their frames,
  * and the secrets that its causes may contain.
@@ -21,5 +24,5 @@ export function errorSummary(error: string): string {
   const summary = withoutStack(error);
   // A node without room keeps only the start of an error, which cuts the marker off.
   const hasDetails = summary !== error || /; caused by .*\.\.\.$/s.test(error);
-  return hasDetails ? maskSecrets(summary) : error;
+  return hasDetails ? maskSecrets(summary.replace(AROUND_CUT, "...")) : error;
 }

@@ -59,9 +59,28 @@ test("a long message keeps its end, and the frames of the installed client are l
   );
 });
 
+test("no message is cut if all fit", () => {
+  const message = "x".repeat(400);
+  const details = errorDetails(new Error(message, { cause: new RangeError(message) }));
+  expect(details).toContain(`Error: ${message}; caused by RangeError${STACK_MARKER}`);
+});
+
 test("an error that a full node has shortened is still masked", () => {
   const error = new Error("sync", { cause: new Error("redis://app:hunter2@db is down") });
   expect(errorSummary(shortened(errorDetails(error)))).toContain("app:***@db");
+});
+
+test.each([
+  "https://example.com/export?token=SECRET-SECRET-SECRET",
+  "Authorization: Bearer SECRET.SECRET.SECRET",
+  "redis://app:SECRET-SECRET-SECRET@db",
+])("no cut in a long message exposes the secret of %s", secret => {
+  for (let before = 0; before < 600; before++) {
+    const message = `call ${"x".repeat(before)} ${secret} ${"y".repeat(600 - before)} failed`;
+    const summary = errorSummary(errorDetails(new Error(message, { cause: new Error("reset") })));
+    expect(summary).toMatch(/^Error: call .* caused by Error: reset$/);
+    expect(summary).not.toMatch(/SE|ET/);
+  }
 });
 
 test("any error fits, and keeps its marker and its root cause", () => {

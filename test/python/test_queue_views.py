@@ -73,3 +73,10 @@ def test_any_exception_fits():
     assert error_details(ValueError("x" * 900 + " reason")).count("x ... x") == 1
     assert "x reason\n" in error_details(ValueError("x" * 900 + " reason"))
     assert details.endswith("; caused by Faulty\n--- stack ---\n")
+
+
+def test_no_message_is_cut_if_all_fit():
+    message = "x" * 400
+    error = ValueError(message)
+    error.__cause__ = OSError(message)
+    assert error_details(error).startswith(f"ValueError: {message}; caused by OSError\n")

@@ -55,19 +55,22 @@ function typeOf(error: Thrown): string {
 }
 
 function summaryOf(chain: readonly Thrown[]): string {
-  let summary = "";
-  chain.forEach((error, at) => {
+  const texts: string[] = [];
+  for (const error of chain) {
     const [type, code] = [typeOf(error), textIn(error.code)];
     const message = textIn(error.message).replace(/\s+/g, " ").trim();
     const title = code === "" || message.includes(code) ? type : `${type} [${code}]`.trim();
     // A wrapper often repeats the message of its cause.
-    const parts = [title, summary.includes(message) ? "" : message].filter(part => part !== "");
+    const parts = [title, texts.join("").includes(message) ? "" : message].filter(Boolean);
     // The fields of a plain object stay out, because the summary reaches notifications.
     const text = parts.join(": ") || message || "Object";
-    const share = Math.floor((SUMMARY_BYTES - sizeOf(summary)) / (chain.length - at));
-    summary += clipped(`${at === 0 ? "" : CAUSED_BY}${text}`, share);
-  });
-  return summary;
+    texts.push(texts.length === 0 ? text : CAUSED_BY + text);
+  }
+  return texts.reduce((summary, text, at) => {
+    // A text gets an equal share, or all that the later texts leave.
+    const [room, later] = [SUMMARY_BYTES - sizeOf(summary), sizeOf(texts.slice(at + 1).join(""))];
+    return summary + clipped(text, Math.max(Math.floor(room / (texts.length - at)), room - later));
+  }, "");
 }
 
 /** Returns the first frames that fit into `bytes`, each followed by a line feed. */

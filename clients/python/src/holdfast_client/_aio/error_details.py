@@ -28,7 +28,7 @@ def _clipped(text: str, size: int) -> str:
 
 
 def _size(text: str) -> int:
-    return len(text.encode())
+    return len(text.encode("utf-8", "replace"))
 
 
 def _cause(error: BaseException) -> BaseException | None:
@@ -51,16 +51,20 @@ def _chain(error: BaseException) -> list[BaseException]:
 
 
 def _summary(chain: list[BaseException]) -> str:
-    summary = ""
-    for at, error in enumerate(chain):
+    parts: list[str] = []
+    for error in chain:
         try:
             message = " ".join(str(error).split())
         except Exception:  # The exception's own `__str__` is faulty.
             message = ""
         # A wrapper often repeats the message of its cause.
-        text = type(error).__name__ + ("" if message in summary else f": {message}")
-        share = (_SUMMARY_BYTES - _size(summary)) // (len(chain) - at)
-        summary += _clipped(f"; caused by {text}" if at else text, share)
+        text = type(error).__name__ + ("" if message in "".join(parts) else f": {message}")
+        parts.append(f"; caused by {text}" if parts else text)
+    summary = ""
+    for at, part in enumerate(parts):
+        # A part gets an equal share, or all that the later parts leave.
+        room, later = _SUMMARY_BYTES - _size(summary), _size("".join(parts[at + 1 :]))
+        summary += _clipped(part, max(room // (len(parts) - at), room - later))
     return summary
 
 

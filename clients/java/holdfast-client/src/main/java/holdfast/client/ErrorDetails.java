@@ -39,15 +39,21 @@ final class ErrorDetails {
   }
 
   private static String summary(List<Throwable> chain) {
-    String summary = "";
-    for (int at = 0; at < chain.size(); at++) {
-      Throwable error = chain.get(at);
+    List<String> parts = new ArrayList<>();
+    for (Throwable error : chain) {
       String whole = Objects.requireNonNullElse(error.getMessage(), "");
       String message = whole.replaceAll("\\s+", " ").strip();
       // A wrapper often repeats the message of its cause.
-      String text = error.getClass().getName() + (summary.contains(message) ? "" : ": " + message);
-      int share = (SUMMARY_BYTES - size(summary)) / (chain.size() - at);
-      summary += clipped(at == 0 ? text : "; caused by " + text, share);
+      boolean isRepeated = String.join("", parts).contains(message);
+      String text = error.getClass().getName() + (isRepeated ? "" : ": " + message);
+      parts.add(parts.isEmpty() ? text : "; caused by " + text);
+    }
+    String summary = "";
+    for (int at = 0; at < parts.size(); at++) {
+      // A part gets an equal share, or all that the later parts leave.
+      int room = SUMMARY_BYTES - size(summary);
+      int later = size(String.join("", parts.subList(at + 1, parts.size())));
+      summary += clipped(parts.get(at), Math.max(room / (parts.size() - at), room - later));
     }
     return summary;
   }

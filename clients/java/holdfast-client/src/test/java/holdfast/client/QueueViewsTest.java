@@ -98,6 +98,14 @@ class QueueViewsTest extends QueueFixture {
   }
 
   @Test
+  void cutsNoMessageThatFits() {
+    String message = "x".repeat(350);
+    var error = new IllegalStateException(message, new ArithmeticException(message));
+    assertThat(ErrorDetails.of(error))
+        .contains(message + "; caused by java.lang.ArithmeticException\n");
+  }
+
+  @Test
   void keepsTheRootCauseOfLongMessages() {
     Throwable error = new ArithmeticException();
     for (int depth = 0; depth < 8; depth++) {
