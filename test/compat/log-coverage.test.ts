@@ -12,6 +12,7 @@ const UNREACHABLE: Readonly<Record<string, readonly string[]>> = {
   "estimates work before a command is in the log": ["Counted"],
   "serves only reads, but shares its name with a member that commands use": [
     "DeathOrder.ofQueue",
+    "DeathOrder.scanBackward",
     "EntryReader.next",
     "IdQueue.at",
     "IdQueue.ids",
