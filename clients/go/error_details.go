@@ -11,6 +11,7 @@ import (
 // The format of these details is described in docs/reference/queue-rules.md.
 const (
 	stackMarker  = "\n--- stack ---\n"
+	causedBy     = "; caused by "
 	summaryBytes = 500
 	shownErrors  = 4 // a longer chain keeps its first errors and its root cause
 	maxCauses    = 16
@@ -58,7 +59,7 @@ func errorDetails(err error) string {
 
 func summaryOf(chain []error) (summary string) {
 	var texts []string
-	for _, one := range chain {
+	for i, one := range chain {
 		kind, message := fmt.Sprintf("%T", one), one.Error()
 		if panicked, ok := one.(*panicError); ok {
 			kind, message = "panic", fmt.Sprint(panicked.value)
@@ -67,16 +68,18 @@ func summaryOf(chain []error) (summary string) {
 		if !strings.HasPrefix(kind, "*errors.") && !strings.HasPrefix(kind, "*fmt.") {
 			parts = append(parts, kind) // The types of errors.New and fmt.Errorf say nothing.
 		}
-		// A wrapper usually repeats the message of its cause.
+		// A wrapper usually repeats the message of its cause, but a cut must not lose the root cause.
 		message = strings.Join(strings.Fields(message), " ")
-		if !strings.Contains(strings.Join(texts, ""), message) {
+		earlier := strings.Join(texts, "")
+		mayBeCut := i == len(chain)-1 && len(earlier+causedBy+kind) > summaryBytes
+		if message != "" && (mayBeCut || !strings.Contains(earlier, message)) {
 			parts = append(parts, message)
 		}
 		text := strings.Join(parts, ": ")
 		if len(texts) == 0 {
 			texts = append(texts, text)
 		} else if text != "" {
-			texts = append(texts, "; caused by "+text)
+			texts = append(texts, causedBy+text)
 		}
 	}
 	for i, text := range texts {

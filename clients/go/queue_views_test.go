@@ -90,6 +90,11 @@ func TestErrorDetailsCutNoMessageThatFits(t *testing.T) {
 	wantEqual(t, "the details", errorDetails(err), err.Error()+stackMarker)
 }
 
+func TestErrorDetailsRepeatTheRootCauseAfterAMessageThatIsCut(t *testing.T) {
+	details := errorDetails(fmt.Errorf("%s: %w", strings.Repeat("x", 600), errors.New("refused")))
+	wantEqual(t, "the root cause", strings.Contains(details, "; caused by refused\n"), true)
+}
+
 type omittedParent struct {
 	Parent *omittedParent `json:",omitzero"`
 }

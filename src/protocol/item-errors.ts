@@ -16,6 +16,9 @@ export const withoutEmptyStack = (error: string): string =>
 /** A client's cut in a long message can separate a secret from the text that identifies it. */
 const AROUND_CUT = /(?<![^ ])[^ ]* \.\.\. .*?(?=; caused by |$)/gs;
 
+/** Clients replace the line breaks of a message, by which `maskSecrets` recognizes a key. */
+const KEY_IN_ONE_LINE = /(?<=PRIVATE KEY----- )[A-Za-z0-9+/= ]{3,}/g;
+
 /**
  * Returns the error for readers who may not read items. The details of an error lose their frames,
  * and the secrets that its causes may contain.
@@ -24,5 +27,6 @@ export function errorSummary(error: string): string {
   const summary = withoutStack(error);
   // A node without room keeps only the start of an error, which cuts the marker off.
   const hasDetails = summary !== error || /; caused by .*\.\.\.$/s.test(error);
-  return hasDetails ? maskSecrets(summary.replace(AROUND_CUT, "...")) : error;
+  if (!hasDetails) return error;
+  return maskSecrets(summary.replace(AROUND_CUT, "...").replace(KEY_IN_ONE_LINE, "***"));
 }

@@ -65,6 +65,16 @@ test("no message is cut if all fit", () => {
   expect(details).toContain(`Error: ${message}; caused by RangeError${STACK_MARKER}`);
 });
 
+test("a summary keeps the root cause that a long message repeats", () => {
+  const error = new Error(`${"x".repeat(600)}: refused`, { cause: new RangeError("refused") });
+  expect(errorSummary(errorDetails(error))).toBe("Error: ...; caused by RangeError: refused");
+});
+
+test("a summary masks a private key", () => {
+  const error = new Error("bad key: -----BEGIN PRIVATE KEY-----\nMIIE\nvQIB\n-----END");
+  expect(errorSummary(errorDetails(error))).toMatch(/KEY----- \*\*\*-----END$/);
+});
+
 test("an error that a full node has shortened is still masked", () => {
   const error = new Error("sync", { cause: new Error("redis://app:hunter2@db is down") });
   expect(errorSummary(shortened(errorDetails(error)))).toContain("app:***@db");

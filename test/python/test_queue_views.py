@@ -80,3 +80,9 @@ def test_no_message_is_cut_if_all_fit():
     error = ValueError(message)
     error.__cause__ = OSError(message)
     assert error_details(error).startswith(f"ValueError: {message}; caused by OSError\n")
+
+
+def test_the_root_cause_is_repeated_after_a_message_that_is_cut():
+    error = ValueError("x" * 600 + ": refused")
+    error.__cause__ = OSError("refused")
+    assert "; caused by OSError: refused\n" in error_details(error)

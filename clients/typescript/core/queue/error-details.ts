@@ -60,8 +60,10 @@ function summaryOf(chain: readonly Thrown[]): string {
     const [type, code] = [typeOf(error), textIn(error.code)];
     const message = textIn(error.message).replace(/\s+/g, " ").trim();
     const title = code === "" || message.includes(code) ? type : `${type} [${code}]`.trim();
-    // A wrapper often repeats the message of its cause.
-    const parts = [title, texts.join("").includes(message) ? "" : message].filter(Boolean);
+    // A wrapper often repeats the message of its cause, but a cut must not lose the root cause.
+    const earlier = texts.join("");
+    const mayBeCut = error === chain.at(-1) && sizeOf(earlier + CAUSED_BY + title) > SUMMARY_BYTES;
+    const parts = [title, earlier.includes(message) && !mayBeCut ? "" : message].filter(Boolean);
     // The fields of a plain object stay out, because the summary reaches notifications.
     const text = parts.join(": ") || message || "Object";
     texts.push(texts.length === 0 ? text : CAUSED_BY + text);

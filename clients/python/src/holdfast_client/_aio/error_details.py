@@ -57,9 +57,11 @@ def _summary(chain: list[BaseException]) -> str:
             message = " ".join(str(error).split())
         except Exception:  # The exception's own `__str__` is faulty.
             message = ""
-        # A wrapper often repeats the message of its cause.
-        text = type(error).__name__ + ("" if message in "".join(parts) else f": {message}")
-        parts.append(f"; caused by {text}" if parts else text)
+        earlier, title = "".join(parts), ("; caused by " if parts else "") + type(error).__name__
+        # A wrapper often repeats the message of its cause, but a cut must not lose the root cause.
+        may_be_cut = error is chain[-1] and _size(earlier + title) > _SUMMARY_BYTES
+        is_omitted = not message or (message in earlier and not may_be_cut)
+        parts.append(title if is_omitted else f"{title}: {message}")
     summary = ""
     for at, part in enumerate(parts):
         # A part gets an equal share, or all that the later parts leave.

@@ -43,10 +43,12 @@ final class ErrorDetails {
     for (Throwable error : chain) {
       String whole = Objects.requireNonNullElse(error.getMessage(), "");
       String message = whole.replaceAll("\\s+", " ").strip();
-      // A wrapper often repeats the message of its cause.
-      boolean isRepeated = String.join("", parts).contains(message);
-      String text = error.getClass().getName() + (isRepeated ? "" : ": " + message);
-      parts.add(parts.isEmpty() ? text : "; caused by " + text);
+      String earlier = String.join("", parts);
+      String title = (parts.isEmpty() ? "" : "; caused by ") + error.getClass().getName();
+      // A wrapper often repeats the message of its cause, but a cut must not lose the root cause.
+      boolean mayBeCut = parts.size() == chain.size() - 1 && size(earlier + title) > SUMMARY_BYTES;
+      boolean isOmitted = message.isEmpty() || (earlier.contains(message) && !mayBeCut);
+      parts.add(isOmitted ? title : title + ": " + message);
     }
     String summary = "";
     for (int at = 0; at < parts.size(); at++) {

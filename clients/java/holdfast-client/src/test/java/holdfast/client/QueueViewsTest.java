@@ -106,6 +106,12 @@ class QueueViewsTest extends QueueFixture {
   }
 
   @Test
+  void repeatsTheRootCauseAfterAMessageThatIsCut() {
+    var error = new IllegalStateException("x".repeat(600) + ": no", new ArithmeticException("no"));
+    assertThat(ErrorDetails.of(error)).contains("; caused by java.lang.ArithmeticException: no\n");
+  }
+
+  @Test
   void keepsTheRootCauseOfLongMessages() {
     Throwable error = new ArithmeticException();
     for (int depth = 0; depth < 8; depth++) {
