@@ -324,7 +324,7 @@ export const SINCE = {
   /** A queue can have three priorities, which a label names. */
   priorities: 10,
 
-  // Format 11 (not released)
+  // Format 11 (0.11.0)
 
   /** A push can have the dedupe mode `latest` (`work-queue/latest.ts`). */
   latestValues: 11,
