@@ -13,17 +13,24 @@ export const FULL_RUN_ONLY = [
   // Larger or longer faults of real nodes
   ...files("e2e", "clocks crowd damaged-files lagging-follower members mixed replaced size"),
   ...files("e2e", "skipped-commands ticks tls-members"),
+  ...files("e2e", "http-flow lock-queue members-by-hand node-work numbered-requests streams"),
+  // Variations of what the suites of the clients test
+  ...files("e2e", "bytes snippets"),
   // Releases before the previous release
   ...files("compat", "item-keys relative-days"),
   // Other people's programs, and the packaged executable
-  ...files("etcd", "kubernetes migration patroni"),
-  ...files("e2e", "chart package"),
+  ...files("etcd", "go kubernetes migration patroni v2-libraries"),
+  ...files("e2e", "chart package proxy"),
   ...files("redlock", "fleet"),
   // Further examples, commands and views
   ...files("e2e", "example-fleet example-page example-queues example-ruby"),
   ...files("e2e", "cli-advice cli-dev cli-keys cli-kill-mode cli-undelete cli-who"),
+  ...files(
+    "e2e",
+    "cli-cron cli-job-control cli-queue-guards cli-queue-tenants cli-verbs cli-zones",
+  ),
   ...files("e2e", "deployment shared-partitions"),
-  ...files("browser", "ui-cost ui-restore"),
+  ...files("browser", "hidden ui-cost ui-restore ui-tenants"),
   // Measurements, days in virtual time, and tests of the test tools
   ...files("state/heap", "heap"),
   ...files("cli/notify", "never-silent teams"),
@@ -32,4 +39,10 @@ export const FULL_RUN_ONLY = [
 ];
 
 /** These files also run in a brief run, but only on the first runtime. */
-export const FULL_RUN_ONLY_ON_NODE_20 = files("e2e", "small-heap");
+export const FULL_RUN_ONLY_ON_NODE_20 = [
+  ...files("e2e", "bad-input once orderly-stop small-heap"),
+  ...files("api", "etcd-numbers etcd-txn manual memory-budget openapi"),
+  ...files("compat", "opens"),
+  ...files("server", "restore"),
+  ...files("state/heap", "tenant-backlog"),
+];

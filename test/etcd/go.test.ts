@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Cluster } from "../e2e/harness/cluster.js";
 import { TcpProxy } from "../e2e/harness/proxy.js";
 import { until } from "../e2e/harness/until.js";
-import { IS_BRIEF } from "../effort.js";
 import { buildGoProgram, output, RARE_GO_COLLECTIONS } from "./programs.js";
 
 const program = await buildGoProgram();
@@ -159,7 +158,7 @@ async function expectNoOverlap(name: string, rounds: number, whileCutOff: number
 }
 
 test("the Lock service has one holder at a time under timeouts, retries and partitions", () =>
-  expectNoOverlap("retries", IS_BRIEF ? 1 : 5, 300));
+  expectNoOverlap("retries", 5, 300));
 
 test("Go's Mutex and Election have one holder at a time under timeouts, retries and partitions", () =>
-  expectNoOverlap("mutexes", IS_BRIEF ? 1 : 3, 50));
+  expectNoOverlap("mutexes", 3, 50));

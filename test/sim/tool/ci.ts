@@ -8,10 +8,12 @@ import { SAMPLE } from "./sample.js";
 import { Summary } from "./summary.js";
 import type { Task } from "./worker.js";
 
+/** A brief run has fewer seeds, and does not require every fault. See scripts/test/brief.js. */
+const IS_BRIEF = process.env.TEST_BRIEF === "1";
 /** The seeds from 1 to this number always run. */
-const FIRST = 16;
+const FIRST = IS_BRIEF ? 8 : 16;
 /** These seeds run twice, to check that a run is deterministic. */
-const TWICE: readonly number[] = [11];
+const TWICE: readonly number[] = [IS_BRIEF ? 1 : 11];
 /** Fleets under overload. Their nodes are slow, so that the fleets are small and cheap. */
 const FLEETS: readonly Task[] = [
   { ...fleet(1, { fault: "killFollower", load: 0.9, tls: true, writes: "steady" }), twice: true },
@@ -19,7 +21,7 @@ const FLEETS: readonly Task[] = [
   fleet(1, { fault: "reset", load: 0.9, tls: true, writes: "burst" }),
   fleet(2, { fault: "killLeader", load: 2, tls: false, writes: "burst" }),
   ...SILENT_FAULTS.flatMap(silent =>
-    [1, 2].map(seed => ({ seed, overrides: { fleet: { silent } } })),
+    (IS_BRIEF ? [1] : [1, 2]).map(seed => ({ seed, overrides: { fleet: { silent } } })),
   ),
 ];
 /** Every value of every parameter occurs at least once. */
@@ -62,9 +64,10 @@ export async function ci({ jobs }: Options): Promise<boolean> {
   ];
   await pool.run(tasks, (task, verdict) => summary.add(task, verdict));
   // One at a time, because each result determines the next seed.
-  for (const task of furtherSeeds(summary.counts)) summary.add(task, await pool.runOne(task));
+  if (!IS_BRIEF)
+    for (const task of furtherSeeds(summary.counts)) summary.add(task, await pool.runOne(task));
   summary.print();
-  const idle = idleOf(summary.counts);
+  const idle = IS_BRIEF ? [] : idleOf(summary.counts);
   for (const what of idle) console.log(`IDLE: ${what}`);
   const hunts = await huntAll(SAMPLE, jobs, hunt => console.log(lineOf(hunt)), pool);
   const found = hunts.filter(hunt => hunt.found !== null).length;
