@@ -7,7 +7,7 @@
 import { type ErrorCode, LIMITS } from "holdfast-protocol";
 import type { Claim } from "../../clients/typescript/core/index.js";
 import type { SimClient } from "./client.js";
-import { tolerateLockErrors } from "./lock-kinds.js";
+import { isCode, tolerateLockErrors } from "./lock-kinds.js";
 import { pick, type Work, type Workload } from "./work.js";
 
 const RUN_EVERY_MS = 700;
@@ -47,7 +47,11 @@ async function run(claim: Claim, name: string, me: SimClient, work: Work): Promi
       return;
     }
     const note = me.sized(what === 1 ? "no disk" : "all of it", LIMITS.remarkBytes);
-    await (what === 1 ? claim.fail(note) : claim.done(note));
+    await (what === 1 ? claim.fail(note) : claim.done(note)).catch(async (error: unknown) => {
+      // A report that timed out leaves the claim with its holder, who may repeat the report.
+      if (isCode(error, "OUTCOME_UNKNOWN") || isCode(error, "UNAVAILABLE")) await claim.release();
+      throw error;
+    });
     const outcome = truth.outcomeOf(name);
     if (outcome !== (what === 1 ? "failed" : "done"))
       truth.fail(`${name} was finished, and is ${outcome ?? "open"}`);
