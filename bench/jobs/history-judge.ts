@@ -39,8 +39,15 @@ export function missesOf(samples: readonly Sample[], dueRuns: number): string[] 
   const started = (last.runs - first.runs) / (dueRuns * (full.length - 1));
   if (started < MIN_STARTED) misses.push(`only ${Math.floor(100 * started)}% of the runs started`);
   const half = Math.floor(full.length / 2);
+  // A nearly full heap briefly lowers the budget, and the history then grows back. The state is
+  // therefore compared as if the history always filled the budget that it had before.
+  const budgetMib = Math.max(...samples.slice(0, from + 1).map(sample => sample.budgetMib));
+  const sizes = full.map(sample => ({
+    ...sample,
+    stateMib: sample.stateMib + Math.max(0, budgetMib - sample.historyMib),
+  }));
   for (const name of Object.keys(FLAT) as (keyof typeof FLAT)[]) {
-    const values = full.map(sample => sample[name]);
+    const values = sizes.map(sample => sample[name]);
     const [early, late] = [median(values.slice(0, half)), median(values.slice(half))];
     if (!(late <= early * FLAT[name])) misses.push(`${name} grew from ${early} to ${late}`);
   }
