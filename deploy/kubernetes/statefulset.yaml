@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "cbc5273c4b6d8cbf" }
+  annotations: { holdfast/rollout-checksum: "e3a30e755938baad" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
@@ -67,7 +67,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: holdfast }
       containers:
         - name: holdfast
-          image: "holdfast:0.11.0"
+          image: "holdfast:0.12.0"
           env:
             - name: HOLDFAST_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
