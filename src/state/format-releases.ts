@@ -35,4 +35,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "A purge can delete only the waiting items of a queue.",
     ],
   },
+  {
+    format: 12,
+    release: "0.12.0",
+    enables: ["A write that was rejected for a revoked token succeeds when resent with a new one."],
+  },
 ];

@@ -330,4 +330,9 @@ export const SINCE = {
   latestValues: 11,
   /** A purge can select the waiting items (`work-queue/purge-waiting.ts`). */
   purgeWaiting: 11,
+
+  // Format 12 (not released)
+
+  /** `NOT_AUTHENTICATED` is not stored for retries, and leaves a waiting claim's placeholder. */
+  retryAfterLogin: 12,
 } as const;

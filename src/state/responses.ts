@@ -45,7 +45,8 @@ export class Responses {
    * Returns the result of the command's first execution, or null if the command is new. Refusals
    * are stored too, because a rejected command must not succeed later. For example, a client
    * receives `STATE_FULL` and gives up. A duplicate of the client's command may arrive through
-   * another node when there is space again, and that duplicate must not be executed.
+   * another node when there is space again, and that duplicate must not be executed. `answer` names
+   * the two refusals that are not stored.
    */
   storedResult(): CommandResult | null {
     const { dedup, access, leases } = this.#state;
@@ -84,9 +85,11 @@ export class Responses {
 
   /** Reports the result of a command that was executed, and stores the result for retries. */
   answer(command: Command, executed: CommandResult): void {
-    const { client, originBoot, originNumber } = this.#entry;
+    const { client, format, originBoot, originNumber } = this.#entry;
     let result = executed;
-    if (executed.kind === "refused" && executed.code === "UNAVAILABLE") this.#keepNothing();
+    const code = executed.kind === "refused" ? executed.code : null;
+    if (code === "UNAVAILABLE") this.#keepNothing();
+    else if (code === "NOT_AUTHENTICATED" && format >= SINCE.retryAfterLogin) this.#ignoreCopy();
     else if (this.#isProvisional && foundNothing(command, executed)) result = this.#withoutRow();
     else if (client !== "") result = this.#keepByNumber(command, executed);
     else if (this.#givenKey !== "") result = this.#keepByKey(command, executed);
@@ -96,6 +99,16 @@ export class Responses {
   /** Clients retry `UNAVAILABLE` under the same identity, so a stored refusal would be final. */
   #keepNothing(): void {
     if (this.#isProvisional && this.#entry.client !== "") this.#state.dedup.dropNewWindow();
+  }
+
+  /**
+   * `NOT_AUTHENTICATED` judges the credentials of one copy, and not the request. The client resends
+   * the request with a new token, and that copy may already be waiting for work. The rejected copy
+   * therefore neither takes a waiting claim's placeholder nor wakes the other copies.
+   */
+  #ignoreCopy(): void {
+    if (this.#entry.client !== "") this.#state.dedup.restorePlaceholder();
+    this.#keepNothing();
   }
 
   /** A command that has changed nothing can be reported as not executed, and may be retried. */

@@ -112,6 +112,8 @@ export class DedupTable {
    * The window in which `keep` stores the next result. `find` sets this field when it returns null.
    */
   #present: ClientWindow | null = null;
+  /** The placeholder of a waiting claim, if the last `find` has removed one. */
+  #placeholder: KeptAnswer | null = null;
   #epoch = 1;
   #bytes = 0;
   #surcharge = 0;
@@ -141,6 +143,7 @@ export class DedupTable {
     const { clusterTimeMs: nowMs, limits } = state;
     const { client, number, low, fingerprint } = request;
     const found = this.#byClient.get(client);
+    this.#placeholder = null;
     if (found === undefined) {
       const rows = { size: this.#byClient.size, limit: limits.maxRequestClients };
       const full = checkNewRow(state, request, "REQUESTS_FULL", rows);
@@ -163,6 +166,7 @@ export class DedupTable {
     if (kept.result?.kind === "claimed" && kept.result.isOpen === true) {
       window.forget(number);
       this.#bytes -= kept.bytes;
+      this.#placeholder = kept;
       this.#present = window;
       return null;
     }
@@ -191,6 +195,18 @@ export class DedupTable {
         capacity,
         format < SINCE.waitingClaimsStay ? isLive : orWaiting(isLive, capacity),
       );
+    this.#count(window, 1);
+  }
+
+  /**
+   * Puts back the placeholder that `find` has removed, instead of storing a result. The floor of a
+   * busy client passes its waiting claim, which would fail with `REQUEST_EXPIRED` without it.
+   */
+  restorePlaceholder(): void {
+    const window = this.#present;
+    if (window === null || this.#placeholder === null) return;
+    this.#count(window, -1);
+    window.keep(this.#placeholder);
     this.#count(window, 1);
   }
 
