@@ -45,6 +45,8 @@ export interface PlainCall {
   readonly numbered?: boolean;
   /** Who calls, in a cluster that has users. Absent: somebody who may do everything. */
   readonly user?: string;
+  /** An API token, instead of `user`. */
+  readonly token?: string;
   readonly isAnonymous?: boolean;
 }
 
@@ -190,7 +192,7 @@ function contextOf({ key, request, knownLease }: PlainCall): CallContext {
   return knownLease === undefined ? id : { ...id, knownLease };
 }
 
-function proofOf({ user, isAnonymous }: PlainCall) {
+function proofOf({ user, token = ADMIN_TOKEN, isAnonymous }: PlainCall) {
   if (isAnonymous === true) return null;
-  return user === undefined ? { token: ADMIN_TOKEN } : { certificate: user };
+  return user === undefined ? { token } : { certificate: user };
 }

@@ -38,6 +38,7 @@ import { queueTenants } from "./queue-tenants/program.js";
 import { rateLimitedWorkers } from "./rate-limited-workers.js";
 import { readers } from "./readers.js";
 import { appends, registers } from "./registers.js";
+import { rotatedTokens } from "./rotated-tokens.js";
 import type { Overrides } from "./script.js";
 import type { ClientPlan } from "./shared-clients.js";
 import { singleCallLocks } from "./single-call-locks.js";
@@ -96,6 +97,7 @@ const RARE = {
   /** The other clients may do everything there. */
   users: { oneIn: 8, parts: times(2, "user", users) },
   lateEnabling: { oneIn: 16, parts: times(1, "enabler", lateEnabling) },
+  rotatedTokens: { oneIn: 12, parts: times(1, "rotator", rotatedTokens) },
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   knownLeases: { oneIn: 16, parts: times(2, "known", knownLeases) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
@@ -204,8 +206,8 @@ export function clientsOf(
 }
 
 export const hasUsers = (seed: number, overrides: Overrides): boolean =>
-  namesIn(overrides)?.some(name => ["user", "enabler", "cutter"].includes(name)) ??
-  (runs(seed, "users") || runs(seed, "lateEnabling"));
+  namesIn(overrides)?.some(name => ["user", "enabler", "cutter", "rotator"].includes(name)) ??
+  (runs(seed, "users") || runs(seed, "lateEnabling") || runs(seed, "rotatedTokens"));
 
 function partNamed(wanted: string): Part {
   const rare = Object.values(RARE).flatMap(({ parts }) => parts);

@@ -26,6 +26,16 @@ export const ACCESS: readonly Bug[] = [
     overrides: USERS,
   },
   {
+    name: "the rejection of a revoked token is stored",
+    file: "dist/state/responses.js",
+    find: 'code === "NOT_AUTHENTICATED" && format >= SINCE.retryAfterLogin',
+    replace: "false",
+    withinSeeds: 3,
+    why: "a write that is resent with a new token receives the old token's rejection",
+    by: /rejected with a valid token/,
+    overrides: { workloads: ["rotator", "rotator"], upgrade: "none" },
+  },
+  {
     name: "a wait outlasts its right",
     file: "dist/state/access/access-commands.js",
     find: "permissionsLost(state, losers);",

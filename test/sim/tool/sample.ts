@@ -18,6 +18,7 @@ const NAMES = [
   "acknowledgements are accepted with any token",
   "a run that a worker has claimed stays claimable",
   "commands are judged where they come in",
+  "the rejection of a revoked token is stored",
   "a lease counts as data",
   "partitions are not planned after the settling time",
   "restore: locks ignore the quiet time",
