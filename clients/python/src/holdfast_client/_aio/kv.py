@@ -181,7 +181,8 @@ class Kv(HidesInternals):
     ) -> Reader[Change]:
         """Yields each change from revision `start` on, once and in order. Use `async for`.
 
-        By default the watch starts at the current revision.
+        By default the watch starts at the current revision. It stops when the program closes it or
+        no longer refers to it.
         """
         if (key is None) == (prefix is None):
             raise invalid("watch", "given either a key or a prefix, but not both")

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import weakref
 from collections import deque
+from contextlib import suppress
 from types import TracebackType
 from typing import Any, Callable, Generic, TypeVar
 
@@ -15,10 +17,53 @@ from .context import Context
 T = TypeVar("T")
 
 
+class _Inbox:
+    """What a stream has delivered to its reader.
+
+    The client keeps every open stream, and the stream keeps its inbox. The inbox must not refer to
+    the reader, or an abandoned reader would never be collected. A task that waits for `reading` or
+    `started` is kept by that future, and the task keeps the reader.
+    """
+
+    def __init__(self, context: Context) -> None:
+        self._context = context
+        self.events: deque[Fields] = deque()
+        self.error: HoldfastError | None = None
+        self.reading: asyncio.Future[None] | None = None
+        self.started: asyncio.Future[int] = context.loop.create_future()
+
+    def on_start(self, revision: int) -> None:
+        if not self.started.done():
+            self.started.set_result(revision)
+
+    def on_item(self, event: Fields) -> None:
+        self.events.append(event)
+        self.wake()
+
+    def on_end(self, error: HoldfastError) -> None:
+        self._context.note_interrupted()
+        self.error = error
+        if not self.started.done():
+            self.started.set_exception(error)
+            self.started.exception()
+        self.wake()
+
+    def wake(self) -> None:
+        if self.reading is not None and not self.reading.done():
+            self.reading.set_result(None)
+
+
+def _close_abandoned(loop: asyncio.AbstractEventLoop, stream: Stream) -> None:
+    # The collector can run in any thread, and in the middle of a change to the client's state.
+    with suppress(RuntimeError):  # The loop is closed.
+        loop.call_soon_threadsafe(stream.close)
+
+
 class Reader(Generic[T]):
     """An async iterator over a stream of events.
 
-    The stream starts when the reader is created. To stop early, call `close` or use `async with`.
+    The stream starts when the reader is created. It stops when you call `close`, leave `async with`
+    or drop the last reference to the reader.
     """
 
     def __init__(
@@ -31,46 +76,47 @@ class Reader(Generic[T]):
     ) -> None:
         self._context = context
         self._items = items
-        self._events: deque[Fields] = deque()
         self._ready: deque[T] = deque()
-        self._error: HoldfastError | None = None
-        self._reading: asyncio.Future[None] | None = None
-        self._started: asyncio.Future[int] = context.loop.create_future()
-        self._stream = Stream(context.engine.streams, op, params, **how)
-        self._stream.on_item = self._on_item
-        self._stream.on_end = self._on_end
-        self._stream.on_start = self._on_start
-        context.engine.streams.add(self._stream)
+        self._inbox = inbox = _Inbox(context)
+        self._stream = stream = Stream(context.engine.streams, op, params, **how)
+        stream.on_item = inbox.on_item
+        stream.on_end = inbox.on_end
+        stream.on_start = inbox.on_start
+        self._finalizer: Any = weakref.finalize(self, _close_abandoned, context.loop, stream)
+        self._finalizer.atexit = False
+        context.engine.streams.add(stream)
 
     async def started(self) -> int:
         """Waits for a node to confirm the stream. Returns the revision after which events begin."""
-        return await asyncio.shield(self._started)
+        return await asyncio.shield(self._inbox.started)
 
     def __aiter__(self) -> Reader[T]:
         return self
 
     async def __anext__(self) -> T:
+        inbox = self._inbox
         while not self._ready:
-            if self._events:
-                event = self._events.popleft()
+            if inbox.events:
+                event = inbox.events.popleft()
                 self._stream.read(event)
                 self._ready.extend(self._items(event))
-            elif self._error is not None:
-                error, self._error = self._error, None
+            elif inbox.error is not None:
+                error, inbox.error = inbox.error, None
                 raise error
             elif self._stream.is_over:
                 raise StopAsyncIteration
             else:
-                self._reading = self._context.loop.create_future()
-                await self._reading
+                inbox.reading = self._context.loop.create_future()
+                await inbox.reading
         return self._ready.popleft()
 
     def close(self) -> None:
         """Stops the stream and discards unread events."""
+        self._finalizer.detach()
         self._stream.close()
-        self._events.clear()
+        self._inbox.events.clear()
         self._ready.clear()
-        self._wake()
+        self._inbox.wake()
 
     async def __aenter__(self) -> Reader[T]:
         return self
@@ -82,23 +128,3 @@ class Reader(Generic[T]):
         _trace: TracebackType | None,
     ) -> None:
         self.close()
-
-    def _on_start(self, revision: int) -> None:
-        if not self._started.done():
-            self._started.set_result(revision)
-
-    def _on_item(self, event: Fields) -> None:
-        self._events.append(event)
-        self._wake()
-
-    def _on_end(self, error: HoldfastError) -> None:
-        self._context.note_interrupted()
-        self._error = error
-        if not self._started.done():
-            self._started.set_exception(error)
-            self._started.exception()
-        self._wake()
-
-    def _wake(self) -> None:
-        if self._reading is not None and not self._reading.done():
-            self._reading.set_result(None)
