@@ -159,6 +159,11 @@ export class ApplyQueue {
     return this.#restoring;
   }
 
+  /** True while the host loads a snapshot or a backlog from the disk, and so could not lead. */
+  get isLoading(): boolean {
+    return this.#restoring || this.readsDisk;
+  }
+
   push(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const bytes = bytesOf(entries);

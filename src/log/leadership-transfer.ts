@@ -5,6 +5,7 @@
  */
 import type { NodeId } from "../base/ids.js";
 import type { Raft } from "../raft/index.js";
+import type { Links } from "./links.js";
 import type { TransferOutcome } from "./port/index.js";
 
 interface Waiting {
@@ -12,23 +13,34 @@ interface Waiting {
   readonly done: (outcome: TransferOutcome) => void;
 }
 
+export interface LeadershipTransferParts {
+  readonly raft: Raft;
+  readonly self: NodeId;
+  readonly links: Pick<Links, "isLoading">;
+  readonly patienceTicks: number;
+  readonly schedule: (callback: () => void) => void;
+}
+
 export class LeadershipTransfer {
-  readonly #raft: Raft;
-  readonly #self: NodeId;
-  readonly #patienceTicks: number;
-  readonly #schedule: (callback: () => void) => void;
+  readonly #parts: LeadershipTransferParts;
   #waiting: Waiting[] = [];
 
-  constructor(
-    raft: Raft,
-    self: NodeId,
-    patienceTicks: number,
-    schedule: (callback: () => void) => void,
-  ) {
-    this.#raft = raft;
-    this.#self = self;
-    this.#patienceTicks = patienceTicks;
-    this.#schedule = schedule;
+  constructor(parts: LeadershipTransferParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Returns the successors that are not known to be loading, longest log first. Between equal logs,
+   * a member that reports that it is not loading precedes a member whose release reports nothing.
+   */
+  readySuccessors(): NodeId[] {
+    const { raft, links } = this.#parts;
+    const doubt = (id: NodeId): number => Number(links.isLoading(id) === undefined);
+    return raft
+      .successors()
+      .filter(({ id }) => links.isLoading(id) !== true)
+      .sort((a, b) => b.match - a.match || doubt(a.id) - doubt(b.id))
+      .map(({ id }) => id);
   }
 
   /**
@@ -37,16 +49,16 @@ export class LeadershipTransfer {
    */
   begin(to: NodeId | null, done: (outcome: TransferOutcome) => void): void {
     const outcome = this.#start(to);
-    if (outcome === null) this.#waiting.push({ ticksLeft: this.#patienceTicks, done });
+    if (outcome === null) this.#waiting.push({ ticksLeft: this.#parts.patienceTicks, done });
     else this.#answer(done, outcome);
   }
 
   /** Returns null if the transfer has started, and otherwise the immediate outcome. */
   #start(to: NodeId | null): TransferOutcome | null {
-    const raft = this.#raft;
-    if (raft.leader !== this.#self) return { ok: false, refusal: "not-leader" };
-    if (to === this.#self) return { ok: true, leader: to };
-    const successor = to ?? raft.bestSuccessor();
+    const { raft, self } = this.#parts;
+    if (raft.leader !== self) return { ok: false, refusal: "not-leader" };
+    if (to === self) return { ok: true, leader: to };
+    const successor = to ?? this.readySuccessors()[0] ?? raft.bestSuccessor();
     if (successor === null) return { ok: false, refusal: "no-successor" };
     const refusal = raft.transferLeadership(successor);
     return refusal === null ? null : { ok: false, refusal };
@@ -65,8 +77,8 @@ export class LeadershipTransfer {
     if (this.#waiting.length === 0) return;
     // The transfer counts as complete only when this node knows of another leader. If this node
     // shut down any earlier, the successor could miss a vote that it needs.
-    const { leader } = this.#raft;
-    const isOver = leader !== null && leader !== this.#self;
+    const { leader } = this.#parts.raft;
+    const isOver = leader !== null && leader !== this.#parts.self;
     const still: Waiting[] = [];
     for (const waiting of this.#waiting) {
       if (isOver) this.#answer(waiting.done, { ok: true, leader });
@@ -85,6 +97,6 @@ export class LeadershipTransfer {
   }
 
   #answer(done: (outcome: TransferOutcome) => void, outcome: TransferOutcome): void {
-    this.#schedule(() => done(outcome));
+    this.#parts.schedule(() => done(outcome));
   }
 }

@@ -13,6 +13,7 @@ import {
   type HandshakeRefusal,
   type Joined,
   type JoinRequest,
+  type LogPosition,
   type PeerHost,
   type PeerIdentity,
   PeerLinks,
@@ -61,6 +62,8 @@ export interface LinksParts {
   readonly configuration: Configuration;
   /** See `Storage.batches`. */
   readonly batches: () => number;
+  /** See `ApplyQueue.isLoading`. */
+  readonly isLoading: () => boolean;
   readonly events: LinksEvents;
 }
 
@@ -83,6 +86,8 @@ export class Links {
   readonly #unknownPeers = new Map<NodeId, PeerNode>();
   readonly #addresses: PeerAddresses;
   readonly #olderCopies = new OlderCopies();
+  /** The `isLoading` flag of each peer's last ping. */
+  readonly #loading = new Map<NodeId, boolean | undefined>();
   /** A random number that identifies this process. */
   readonly #process: number;
   #identity: PeerIdentity | null = null;
@@ -271,6 +276,11 @@ export class Links {
     return this.#links.isUp(node);
   }
 
+  /** Whether `node` last reported that it is loading, or undefined if it does not report that. */
+  isLoading(node: NodeId): boolean | undefined {
+    return this.#loading.get(node);
+  }
+
   /** Describes why there is no connection to `node`. Returns null if there is a connection. */
   problemWith(node: NodeId): string | null {
     if (this.isUp(node)) return null;
@@ -353,11 +363,11 @@ export class Links {
   #host(): PeerHost {
     return {
       identity: () => this.#ownIdentity(),
-      logPosition: () => ({ process: this.#process, batches: this.#opened.batches() }),
-      positionOf: (peer, position) =>
-        this.#olderCopies.isOne(peer, position)
-          ? olderCopy(nameOf(this.#configuration, peer))
-          : null,
+      logPosition: () => {
+        const { batches, isLoading } = this.#opened;
+        return { process: this.#process, batches: batches(), isLoading: isLoading() };
+      },
+      positionOf: (peer, position) => this.#pinged(peer, position),
       admit: (peer, decide) => decide(this.#admit(peer)),
       joins: request => this.#joins(request),
       received: (from, message) => {
@@ -374,6 +384,7 @@ export class Links {
       },
       linkDown: (node, startedByUs) => {
         this.#opened.admission.left(node);
+        this.#loading.delete(node);
         this.#opened.events.down(node, startedByUs);
         this.#unknownLeft(node);
       },
@@ -386,6 +397,13 @@ export class Links {
         if (this.#isExpectedElsewhere(peer)) this.#warn(EXPECTED_ELSEWHERE, { ...remote });
       },
     };
+  }
+
+  #pinged(peer: NodeId, position: LogPosition): HandshakeRefusal | null {
+    if (this.#olderCopies.isOne(peer, position))
+      return olderCopy(nameOf(this.#configuration, peer));
+    this.#loading.set(peer, position.isLoading);
+    return null;
   }
 
   /**

@@ -110,8 +110,7 @@ export class RunningLog {
       schedule: later,
       promoted: name => options.note("info", `promoting ${name} to a voter: it has caught up`, {}),
     });
-    const { electionTicksMin } = limits.raft;
-    this.#transfer = new LeadershipTransfer(this.#raft, identity.nodeId, electionTicksMin, later);
+    this.#transfer = this.#makeTransfer();
     this.#diskLag = this.#makeDiskLag();
     this.#applyQueue = this.#makeApplyQueue();
     this.#ownLag = new OwnLag(this.#raft, this.#applyQueue, limits.maxBacklogBytes);
@@ -181,6 +180,17 @@ export class RunningLog {
     });
   }
 
+  #makeTransfer(): LeadershipTransfer {
+    const { endOfTurn, limits } = this.#options;
+    return new LeadershipTransfer({
+      raft: this.#raft,
+      self: this.#opened.identity.nodeId,
+      links: this.#links,
+      patienceTicks: limits.raft.electionTicksMin,
+      schedule: callback => endOfTurn.schedule(callback),
+    });
+  }
+
   #makeDiskLag(): DiskLag {
     const { limits, note } = this.#options;
     return new DiskLag({
@@ -194,11 +204,14 @@ export class RunningLog {
   }
 
   #makeHeldLeader(): HeldLeader {
+    const { electionTicksMin, electionTicksMax } = this.#options.limits.raft;
     return new HeldLeader({
       raft: this.#raft,
       applyQueue: this.#applyQueue,
       transfer: this.#transfer,
-      patienceTicks: 3 * this.#options.limits.raft.electionTicksMax,
+      links: this.#links,
+      patienceTicks: 3 * electionTicksMax,
+      shortPatienceTicks: electionTicksMin,
     });
   }
 
@@ -297,6 +310,7 @@ export class RunningLog {
       admission: this.#admission,
       configuration: this.#peerSet.peers,
       batches: () => this.#opened.storage.batches,
+      isLoading: () => this.#applyQueue.isLoading,
       events: this.#linksEvents(),
     });
     this.#loop.start();

@@ -58,7 +58,7 @@ export class Flusher {
 const NO_PARTS: readonly Uint8Array[] = [];
 /** The size of a ping's type and number, which precede its other fields. */
 const PLAIN_PING_BYTES = 5;
-const POSITION_BYTES = 16;
+const POSITION_BYTES = 17;
 
 export class Channel implements ConnectionEvents {
   readonly #connection: Connection;
@@ -147,9 +147,10 @@ export class Channel implements ConnectionEvents {
   ping(): void {
     const { host, ports } = this.#context;
     const position = new Writer(ports.bytes, POSITION_BYTES);
-    const { process, batches } = host.logPosition();
+    const { process, batches, isLoading } = host.logPosition();
     position.u53(process);
     position.u53(batches);
+    if (isLoading !== undefined) position.boolean(isLoading);
     const parts = [READS_BOTH_WAYS, position.finish()];
     this.sendNumbered(FRAME.ping, this.#pings++ >>> 0, parts);
   }
@@ -229,7 +230,9 @@ export class Channel implements ConnectionEvents {
       const rest = body.subarray(PLAIN_PING_BYTES + READS_BOTH_WAYS.length);
       const reader = new Reader(this.#context.ports.bytes, rest);
       const process = reader.u53("ping.process");
-      this.#owner.positionReported?.({ process, batches: reader.u53("ping.batches") });
+      const batches = reader.u53("ping.batches");
+      const loading = reader.remaining === 0 ? {} : { isLoading: reader.boolean("ping.isLoading") };
+      this.#owner.positionReported?.({ process, batches, ...loading });
     } catch (error) {
       this.#failOn(error);
     }

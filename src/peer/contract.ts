@@ -129,7 +129,7 @@ export interface BulkAttempt {
   abort(): void;
 }
 
-/** How much a node has written to its log. */
+/** How much a node has written to its log, and whether it is still loading its state. */
 export interface LogPosition {
   /** A random number generated at startup, which distinguishes processes. */
   readonly process: number;
@@ -137,6 +137,8 @@ export interface LogPosition {
    * The number of batches ever written. It never decreases while the node keeps its data directory.
    */
   readonly batches: number;
+  /** True while the node loads a snapshot or a backlog. Releases up to 0.11.0 do not report it. */
+  readonly isLoading?: boolean;
 }
 
 export interface PeerHost {

@@ -28,7 +28,12 @@ import { onAppend, onSnapshot } from "./replication/follow.js";
 import { commitAsLeader, onHeartbeat } from "./replication/heartbeat.js";
 import { advanceCommit, onAppendReply, onHeartbeatReply } from "./replication/replies.js";
 import { sendFetched, wantedFrom } from "./replication/send.js";
-import { bestSuccessor, startTransfer } from "./replication/transfer.js";
+import {
+  bestSuccessor,
+  type Successor,
+  startTransfer,
+  successors,
+} from "./replication/transfer.js";
 import { isReady, takeReady } from "./take.js";
 import { answerStale, entersTerm } from "./terms.js";
 
@@ -303,6 +308,11 @@ export class Raft {
   /** The best successor to this leader, or null if none is reachable. */
   bestSuccessor(): NodeId | null {
     return this.core.isLeader ? bestSuccessor(this.core) : null;
+  }
+
+  /** All possible successors to this leader, longest log first. */
+  successors(): readonly Successor[] {
+    return this.core.isLeader ? successors(this.core) : [];
   }
 
   /**

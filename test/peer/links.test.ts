@@ -22,6 +22,16 @@ describe("a link", () => {
     expect(upAndDown(a).toSorted()).toEqual(["up 2", "up 3"]);
   });
 
+  test.each([{}, { isLoading: true }, { isLoading: false }])("reports %o in its pings", loading => {
+    const { loop, node } = memory();
+    const [a, b] = [node(1), node(2)];
+    a.position = { process: 1, batches: 2, ...loading };
+    a.start([b]);
+    b.start([a]);
+    loop.runUntil(() => b.positions.length > 0, 5_000);
+    expect(b.positions[0]).toStrictEqual(a.position);
+  });
+
   test("says how much log a node has before anything else, and tells it if the host refuses that", () => {
     const { loop, node } = memory();
     const [a, b] = [node(1), node(2)];

@@ -1,22 +1,24 @@
 /** Leadership transfer: brings the successor up to date, then asks it to campaign at once. */
-import type { NodeId } from "../../base/ids.js";
+import type { LogIndex, NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 
-/** The reachable voter with the longest log, or null if there is none. The lowest ID wins a tie. */
-export function bestSuccessor(core: Core): NodeId | null {
-  let best: NodeId | null = null;
-  let bestMatch = -1;
-  for (const progress of core.tracker.list) {
-    if (progress.id === core.id || !progress.reachable) continue;
-    if (progress.silentTicks >= core.options.electionTicksMin) continue;
-    if (!core.membership.voters.incoming.includes(progress.id)) continue;
-    if (progress.match > bestMatch) {
-      best = progress.id;
-      bestMatch = progress.match;
-    }
-  }
-  return best;
+/** A voter that could take over, and the last index that it has acknowledged. */
+export interface Successor {
+  readonly id: NodeId;
+  readonly match: LogIndex;
 }
+
+/** The other voters that are reachable, longest log first. The lowest ID wins a tie. */
+export function successors(core: Core): Successor[] {
+  const { id: self, membership, options, tracker } = core;
+  return tracker.list
+    .filter(({ id }) => id !== self && membership.voters.incoming.includes(id))
+    .filter(({ reachable, silentTicks }) => reachable && silentTicks < options.electionTicksMin)
+    .map(({ id, match }) => ({ id, match }))
+    .sort((a, b) => b.match - a.match);
+}
+
+export const bestSuccessor = (core: Core): NodeId | null => successors(core)[0]?.id ?? null;
 
 export function startTransfer(core: Core, to: NodeId): void {
   core.transferee = to;
