@@ -66,6 +66,7 @@ export class FakeCoordinator implements Coordinator {
   standings: (leases: readonly string[]) => readonly LeaseStatus[] | null | "never" = leases =>
     leases.map(lease => ({ lease }));
   state: CoordinatorStatus["state"] = "ready";
+  awaitsFormat = false;
   isBlocked = false;
   unlinked: readonly string[] = [];
   /** The answer to `watchProgress`. */
@@ -237,6 +238,7 @@ export class FakeCoordinator implements Coordinator {
       revision: rev(12),
       clusterTimeMs: 1,
       state: this.state,
+      awaitsFormat: this.awaitsFormat,
       isBlocked: this.isBlocked,
       counters: { appliedCommands: 5 },
     };

@@ -126,6 +126,15 @@ describe("a WebSocket", () => {
     (await talk(MSGPACK, starting)).socket.close();
   });
 
+  test("is accepted while a new cluster chooses its log format", async () => {
+    const choosing = await startNode();
+    onTestFinished(() => choosing.stop());
+    Object.assign(choosing.coordinator, { state: "starting", awaitsFormat: true });
+    const { socket } = await talk(MSGPACK, choosing);
+    expect(socket.readyState).toBe(socket.OPEN);
+    socket.close();
+  });
+
   test("with an unknown subprotocol is refused", async () => {
     await expect(talk("graphql-ws")).rejects.toThrow("400");
   });

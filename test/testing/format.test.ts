@@ -11,3 +11,9 @@ test.each([1, 3])("a cluster of %i has nothing to finalize before its clock move
   await t.dropLeader();
   expect(await hf.call("cluster.releases", {})).toMatchObject({ isPending: false });
 });
+
+test.each([1, 3])("a cluster of %i has the newest format before its first write", async nodes => {
+  const t = await begin({ nodes });
+  const status = await t.connect().call("cluster.releases", {});
+  expect(status).toMatchObject({ isPending: false });
+});

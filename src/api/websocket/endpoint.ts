@@ -179,7 +179,9 @@ export class WebSocketEndpoint {
   }
 
   #hasStarted(): boolean {
-    this.#isStarted ||= this.#context.coordinator.status().state !== "starting";
+    if (this.#isStarted) return true;
+    const { state, awaitsFormat } = this.#context.coordinator.status();
+    this.#isStarted = state !== "starting" || awaitsFormat === true;
     return this.#isStarted;
   }
 

@@ -219,6 +219,8 @@ export interface CoordinatorStatus extends LogStatus {
    * node knows of no leader.
    */
   readonly state: "starting" | "ready" | "no-quorum" | "stopping";
+  /** True if the node serves requests, and is "starting" only until a log format is chosen. */
+  readonly awaitsFormat?: boolean;
   /** True if the leader is known but has not accepted this node's commands for several seconds. */
   readonly isBlocked?: boolean;
   /** Counters for /metrics. The names are stable and include the unit. */

@@ -42,6 +42,7 @@ import { statusView } from "../features/members/operations.js";
 import { PreferredLeader } from "../features/members/preferred-leader.js";
 import { serveFormatOpening } from "../features/members/upgrade.js";
 import { countersOf } from "../features/monitoring/counters.js";
+import { FirstFormat } from "../features/monitoring/first-format.js";
 import { FirstLinks } from "../features/monitoring/first-links.js";
 import { HealthChecks } from "../features/monitoring/health-checks.js";
 import { Serving } from "../features/monitoring/serving.js";
@@ -249,6 +250,7 @@ function lateParts(core: ReplicaCore, options: ReplicaOptions, scheduler: FlushS
     workerRecords: new WorkerRecords(core),
     memberNotices: new MemberNotices(core.log),
     longPolls: new LongPolls(),
+    firstFormat: new FirstFormat(core),
   };
 }
 

@@ -40,6 +40,7 @@ class Running implements Replica, LogHost {
         if (core.life.phase === "starting") core.life.phase = "running";
         forwardingServer.leadershipChanged(core.log.leadership());
         core.modeCheck.started();
+        core.firstFormat.started();
         turns.startTicks();
         done(null);
       });
@@ -148,6 +149,7 @@ class Running implements Replica, LogHost {
     const { core, firstLinks } = this.#parts;
     core.serving.leadershipChanged();
     firstLinks.leadershipChanged(now);
+    core.firstFormat.leadershipChanged(now);
     core.modeCheck.leadershipChanged();
     if (core.gate.isClosed) core.keepAlives.leadershipChanged();
     core.gate.run(() => this.#leadershipChanged(now));

@@ -41,6 +41,7 @@ import type { PendingWaits } from "../features/locks/pending-waits.js";
 import type { EnforcementSurveys } from "../features/members/enforcement-survey.js";
 import type { MemberNotices } from "../features/members/member-notices.js";
 import type { MembershipService } from "../features/members/membership-service.js";
+import type { FirstFormat } from "../features/monitoring/first-format.js";
 import type { Serving } from "../features/monitoring/serving.js";
 import type { TenantHints } from "../features/queues/tenant-hints.js";
 import type { WorkerRecords } from "../features/queues/worker-records.js";
@@ -56,7 +57,7 @@ import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Gate } from "./gate/gate.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
-import type { EntryFormat } from "./proposals/entry-format.js";
+import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
@@ -126,15 +127,13 @@ class LateParts extends EarlyParts {
   readonly tenantHints!: TenantHints;
   readonly memberNotices!: MemberNotices;
   readonly longPolls!: LongPolls;
+  readonly firstFormat!: FirstFormat;
 }
 
 const invalidCommand = (kind: string, why: string): Failure => ({
   code: "INTERNAL",
   message: `${kind} cannot be written to the log (${why}); this is a bug in Holdfast, please report it`,
 });
-
-/** How long the members of a new cluster may need to agree on the entry format. */
-const FORMAT_AGREEMENT_MS = 3_000;
 
 export class ReplicaCore extends LateParts {
   #formatAwaitedUntilMs: number | null = null;

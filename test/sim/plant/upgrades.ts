@@ -13,7 +13,7 @@ export const UPGRADE_BUGS: readonly Bug[] = [
   {
     name: "upgrade: a leader opens the newest format unasked",
     file: FORMAT,
-    find: "this.#isChoosing = this.#isLogEmpty;",
+    find: "this.#isChoosing = this.isLogEmpty;",
     replace: "this.#isChoosing = this.applied < this.newest;",
     withinSeeds: 5,
     why: "the restart of the last member ends the rollback",
@@ -23,7 +23,7 @@ export const UPGRADE_BUGS: readonly Bug[] = [
   {
     name: "upgrade: a new cluster does not open the newest format",
     file: FORMAT,
-    find: "this.#isChoosing = this.#isLogEmpty;",
+    find: "this.#isChoosing = this.isLogEmpty;",
     replace: "",
     withinSeeds: 1,
     why: "a new cluster has to be finalized",

@@ -12,14 +12,19 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
   const { finishedRevision: revision, clusterTimeMs } = core.machine;
   const members = log.members();
   const leader = members.find(({ id }) => id === status.leader);
+  const state = stateOf(core);
+  const awaitsFormat = state === "ready" && core.firstFormat.isAwaited();
   return {
     ...status,
+    ...(awaitsFormat
+      ? { awaitsFormat, waitingFor: "the new cluster to choose its log format" }
+      : {}),
     ...(core.gate.isReloading ? { waitingFor: "the leader's snapshot to be loaded" } : {}),
     ...(leader === undefined ? {} : { leaderUrls: leader.clientUrls }),
     memberUrls: members.flatMap(({ clientUrls }) => clientUrls),
     revision,
     clusterTimeMs,
-    state: stateOf(core),
+    state: awaitsFormat ? "starting" : state,
     isBlocked: core.proposals.blockedMs > 0,
     // The counters are expensive to collect, and most callers, such as handshakes, do not use them.
     get counters() {

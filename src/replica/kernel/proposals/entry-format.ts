@@ -24,6 +24,8 @@ export const READS_FORMAT: Method<"newest", number> = {
   readReply: from => from.count("entry format"),
 };
 
+/** How long the members of a new cluster may need to agree on the entry format. */
+export const FORMAT_AGREEMENT_MS = 3_000;
 /** The interval at which the first leader of a new cluster asks, until all members have started. */
 const ASK_EVERY_TICKS = 10;
 /** A member could have restarted with an older release since a reply that is older than this. */
@@ -81,7 +83,7 @@ export class EntryFormat {
 
   /** Whether the upgrade has yet to be finalized. A node that has no state yet does not know. */
   get isPending(): boolean {
-    return !this.#isLogEmpty && this.applied < this.newest;
+    return !this.isLogEmpty && this.applied < this.newest;
   }
 
   /** Whether a tick has nothing to do. */
@@ -90,7 +92,7 @@ export class EntryFormat {
   }
 
   /** An empty state has the format of the first release, but that release's entries carry a time. */
-  get #isLogEmpty(): boolean {
+  get isLogEmpty(): boolean {
     const { entryFormat, wallTimeMs } = this.#ports.machine();
     return entryFormat < BASE_ENTRY_FORMAT && wallTimeMs === 0;
   }
@@ -99,7 +101,7 @@ export class EntryFormat {
   begin(term: Term): void {
     this.#term = term;
     this.#ticks = 0;
-    this.#isChoosing = this.#isLogEmpty;
+    this.#isChoosing = this.isLogEmpty;
     if (!this.#isChoosing || !this.#ports.areMembersAlike) return;
     this.#isChoosing = false;
     this.#opened = this.newest;

@@ -63,8 +63,9 @@ export const tooManyLeases = (limit: number): Failure => ({
 export const notFinalized = (parameter: string, isRetryable: boolean): Failure => ({
   code: isRetryable ? "UNAVAILABLE" : "INVALID_PARAMETER",
   message:
-    `${parameter} needs a newer log format than the cluster uses; nothing was done, so upgrade ` +
-    "all members and run holdfast upgrade finalize",
+    `${parameter} needs a newer log format than the cluster uses; nothing was done. A new ` +
+    "cluster may be waiting for an absent member, so check that all members are running. If they " +
+    "are, upgrade all members and run holdfast upgrade finalize",
   details: { parameter },
 });
 
