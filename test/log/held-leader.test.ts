@@ -1,5 +1,7 @@
 /** Leadership moves to a member that can serve, and stays put while no member can. */
 import { afterEach, describe, expect, test, vi } from "vitest";
+import type { NodeId } from "../../src/base/ids.js";
+import { HeldLeader } from "../../src/log/held-leader.js";
 import { LeadershipTransfer } from "../../src/log/leadership-transfer.js";
 import { Links } from "../../src/log/links.js";
 import { Cluster, TEST_LIMITS, type TestNode } from "./cluster.js";
@@ -159,7 +161,8 @@ describe("a graceful stop", () => {
     const { cluster, leader, followers } = started(3);
     loadSnapshot(cluster, ...followers);
     cluster.until(leader.stop(), "the stop", 50);
-    expect(followers.some(node => node.running.status().failovers !== 0)).toBe(false);
+    cluster.until(() => followers.some(leads), "a successor", 50);
+    expect(followers.map(node => node.running.status().failovers)).toEqual([0, 0]);
   });
 
   test("prefers the longest log to a member that reports that it is ready", () => {
@@ -196,4 +199,24 @@ describe.each(POSITIONS)("in a cluster of %i in which only member %i can serve",
     cluster.append("held");
     untilServes(cluster, able, 60_000);
   });
+});
+
+test("a held leader waits in full before each attempt, and gives each successor a turn", () => {
+  const applyQueue = { isHeld: true, isLoading: false };
+  const chosen: unknown[] = [];
+  const held = new HeldLeader({
+    raft: { role: "leader" },
+    applyQueue,
+    transfer: { begin: to => void chosen.push(to), readySuccessors: () => [1, 2] as NodeId[] },
+    links: { isLoading: () => false },
+    patienceTicks: 10,
+    shortPatienceTicks: 1,
+  });
+  for (let tick = 0; tick < 50; tick += 1) held.ticked(1);
+  expect(chosen).toEqual([1, 2, 1, 2, 1]);
+  applyQueue.isHeld = false;
+  held.ticked(1);
+  applyQueue.isHeld = true;
+  held.ticked(10);
+  expect(chosen.slice(5)).toEqual([1]);
 });
