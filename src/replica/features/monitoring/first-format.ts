@@ -1,16 +1,20 @@
 /**
- * Keeps a member of a new cluster from reporting that it is ready before the first leader has chosen
- * the log format (`kernel/proposals/entry-format.ts`). Until then, the member would reject the
- * newest features and advise an upgrade. Only the report waits, and requests are served meanwhile.
+ * Keeps a member of a new cluster from reporting that it is ready before the first leader has
+ * chosen the log format (`kernel/proposals/entry-format.ts`). Until then, the member would reject
+ * the newest features and advise an upgrade. Requests are served during the wait.
  *
  * The choice needs a reply from every member and may never be made, so the wait is limited.
  */
-import type { Leadership } from "../../../log/port/index.js";
+import type { Leadership, ReplicatedLog } from "../../../log/port/index.js";
 import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
-import type { ReplicaCore } from "../../kernel/core.js";
-import { FORMAT_AGREEMENT_MS } from "../../kernel/proposals/entry-format.js";
+import type { NodeTime } from "../../kernel/clock/time.js";
+import { type EntryFormat, FORMAT_AGREEMENT_MS } from "../../kernel/proposals/entry-format.js";
 
-type Core = Pick<ReplicaCore, "formats" | "log" | "time">;
+interface Core {
+  readonly formats: Pick<EntryFormat, "applied" | "isLogEmpty">;
+  readonly log: Pick<ReplicatedLog, "status">;
+  readonly time: NodeTime;
+}
 
 export class FirstFormat {
   readonly #core: Core;
