@@ -15,8 +15,10 @@ type attempt struct {
 	stage    stage
 	overdue  bool
 	conn     *conn // nil until the welcome has arrived
-	// unconfirmedHost is the name whose earlier address is dialled in place of a lookup's result.
-	unconfirmedHost string
+	// unconfirmed is true if address is an earlier address, dialled in place of a lookup's result.
+	unconfirmed bool
+	// exposesToken is true if any server at the address would receive a token or password.
+	exposesToken bool
 
 	ctx    context.Context // done when the attempt is no longer pending
 	cancel context.CancelFunc
@@ -49,6 +51,10 @@ func (a *attempt) lateness(d time.Duration) error {
 	return fmt.Errorf("%s within %v", what, d.Round(time.Millisecond))
 }
 
+func (a *attempt) isPending() bool { return a.ctx.Err() == nil }
+
+func (a *attempt) isInUse() bool { return a.conn != nil && a.conn == a.s.c.link.conn }
+
 func (a *attempt) start() {
 	a.ctx, a.cancel = context.WithCancel(a.s.c.closed)
 	a.begin(authorizing)
@@ -80,13 +86,18 @@ func (a *attempt) begin(step stage) {
 
 func (a *attempt) run() {
 	c := a.s.c
-	cn, err := c.dial(a.ctx, a.endpoint, a.open)
+	var cn *conn
+	token, err := c.settings.authorization(a.ctx)
+	if err == nil {
+		a.exposesToken = token != "" && !c.settings.verifies(a.endpoint)
+		cn, err = c.dialWith(a.ctx, a.endpoint, token, a.open)
+	}
 	if err == nil {
 		a.advance(opened)
 		err = c.greet(a.ctx, cn)
 	}
 	c.locked(a.ctx, func() {
-		if a.unconfirmedHost != "" {
+		if a.unconfirmed {
 			err = a.checkEarlierAddress(cn, err)
 		}
 		if err != nil {
@@ -95,9 +106,6 @@ func (a *attempt) run() {
 		}
 		a.conn, cn.attempt, cn = cn, a, nil
 		c.startReader(a.conn)
-		if a.unconfirmedHost != "" {
-			c.spawn(func() { c.confirmAddress(a.conn, a.unconfirmedHost, a.address) })
-		}
 		a.s.judge(a)
 	})
 	if cn != nil {
@@ -111,7 +119,7 @@ func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, 
 	if c.settings.lookup != nil {
 		c.locked(a.ctx, func() { a.begin(resolving) })
 		host, port, _ := net.SplitHostPort(address)
-		resolved, err := a.resolve(ctx, host)
+		resolved, replaced, err := a.resolve(ctx, host)
 		if err != nil {
 			return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 		}
@@ -119,6 +127,9 @@ func (a *attempt) open(ctx context.Context, network, address string) (net.Conn, 
 			c.locked(a.ctx, func() {
 				a.address = c.addresses.choose(a.endpoint, resolved, a.s.busyAt(a.endpoint))
 				address = net.JoinHostPort(a.address, port)
+				if a.unconfirmed = replaced != nil; a.unconfirmed {
+					c.spawn(func() { a.confirmAddress(host, replaced) })
+				}
 			})
 		}
 	}

@@ -57,6 +57,11 @@ func (c *Client) dial(ctx context.Context, endpoint int, open dialFunc) (*conn, 
 	if err != nil {
 		return nil, err
 	}
+	return c.dialWith(ctx, endpoint, token, open)
+}
+
+// dialWith is like dial, for a caller that has already obtained the token.
+func (c *Client) dialWith(ctx context.Context, endpoint int, token string, open dialFunc) (*conn, error) {
 	url := c.settings.Endpoints[endpoint]
 	var socket net.Conn
 	transport := &http.Transport{
@@ -69,9 +74,11 @@ func (c *Client) dial(ctx context.Context, endpoint int, open dialFunc) (*conn, 
 	// This also ends a dial or a TLS handshake that the transport continues in the background.
 	defer transport.CloseIdleConnections()
 	if isSecure(url) {
-		if transport.TLSClientConfig, err = c.settings.tlsConfig(); err != nil {
+		config, err := c.settings.tlsConfig()
+		if err != nil {
 			return nil, err
 		}
+		transport.TLSClientConfig = config
 	}
 	ws, response, err := websocket.Dial(ctx, url+"/v1/ws", &websocket.DialOptions{
 		Subprotocols: []string{subprotocol},

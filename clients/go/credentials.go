@@ -94,6 +94,14 @@ func (s *settings) warnOfPlainText() {
 	}
 }
 
+// verifies reports whether the client checks the endpoint's certificate. A program that checks
+// certificates with its own callback must also set InsecureSkipVerify.
+func (s *settings) verifies(endpoint int) bool {
+	skips := s.TLS != nil && s.TLS.InsecureSkipVerify &&
+		s.TLS.VerifyConnection == nil && s.TLS.VerifyPeerCertificate == nil
+	return isSecure(s.Endpoints[endpoint]) && !skips
+}
+
 // tlsConfig returns the configuration for one connection.
 func (s *settings) tlsConfig() (*tls.Config, error) {
 	if s.TLS != nil {

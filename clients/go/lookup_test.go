@@ -4,6 +4,8 @@ package holdfast
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"sync/atomic"
@@ -26,9 +28,23 @@ func unknownName(context.Context, string) ([]net.IPAddr, error) {
 	return nil, &net.DNSError{Err: "no such host", IsNotFound: true}
 }
 
+func delayed(delay time.Duration, lookup resolver) resolver {
+	return func(ctx context.Context, host string) ([]net.IPAddr, error) {
+		if !sleep(ctx, delay) {
+			return nil, ctx.Err()
+		}
+		return lookup(ctx, host)
+	}
+}
+
 // cutHolder returns a holder whose connection was cut after its resolver had been replaced.
 func cutHolder(v *virtualCluster, after resolver) (*Client, *Held, *atomic.Value) {
-	c := must(Connect(Options{Endpoints: []string{"all0"}, Dial: v.dial, Logger: quiet}))
+	return cutHolderWith(v, Options{}, after)
+}
+
+func cutHolderWith(v *virtualCluster, o Options, after resolver) (*Client, *Held, *atomic.Value) {
+	o.Endpoints, o.Dial, o.Logger = []string{"all0"}, v.dial, quiet
+	c := must(Connect(o))
 	v.t.Cleanup(func() { c.Close() })
 	var current atomic.Value
 	current.Store(resolvingTo("127.0.0.10"))
@@ -49,13 +65,14 @@ func (v *virtualCluster) dialCounts() (counts [3]int) {
 }
 
 func TestFailureOfDNSDoesNotCostALock(t *testing.T) {
-	for _, lookup := range []resolver{failingLookup, hangingLookup} {
+	for _, lookup := range []resolver{failingLookup, hangingLookup, unknownName, delayed(10*time.Second, unknownName)} {
 		inVirtualCluster(t, false, func(v *virtualCluster) {
 			_, held, current := cutHolder(v, lookup)
 			pass(4 * time.Second)
 			wantEqual(v.t, "the dials before the lease is in danger", v.dialCounts(), [3]int{1})
 			pass(time.Minute)
 			wantEqual(v.t, "the lock's error", held.Err(), nil)
+			wantEqual(v.t, "the dials of the earlier address", v.dialCounts(), [3]int{2})
 			current.Store(resolvingTo("127.0.0.11"))
 			pass(time.Minute)
 			wantEqual(v.t, "the dials of the name's new address", v.dialCounts()[1], 1)
@@ -67,12 +84,7 @@ func TestFailureOfDNSDoesNotCostALock(t *testing.T) {
 func TestSlowResolverLeadsToANodeThatHasMoved(t *testing.T) {
 	inVirtualCluster(t, false, func(v *virtualCluster) {
 		slowly := func(address string) resolver {
-			return func(ctx context.Context, host string) ([]net.IPAddr, error) {
-				if !sleep(ctx, 1200*time.Millisecond) {
-					return nil, ctx.Err()
-				}
-				return resolvingTo(address)(ctx, host)
-			}
+			return delayed(1200*time.Millisecond, resolvingTo(address))
 		}
 		_, held, current := cutHolder(v, slowly("127.0.0.10"))
 		v.set(0, down)
@@ -92,8 +104,8 @@ func TestSlowResolverWithRotatingAddressesCausesOneMoreReconnect(t *testing.T) {
 			if !sleep(ctx, 700*time.Millisecond) {
 				return nil, ctx.Err()
 			}
-			// A reconnect makes two lookups, of which the first is late and the second confirms.
-			return resolvingTo([]string{"127.0.0.10", "127.0.0.11"}[lookups.Add(1)/2%2])(ctx, host)
+			// The late answer of the reconnect lacks the first address.
+			return resolvingTo([]string{"127.0.0.10", "127.0.0.11"}[(lookups.Add(1)-1)%2])(ctx, host)
 		}
 		held := must(c.Lock("a").Acquire(context.Background()))
 		pass(2 * time.Second)
@@ -105,9 +117,87 @@ func TestSlowResolverWithRotatingAddressesCausesOneMoreReconnect(t *testing.T) {
 	})
 }
 
-func TestEarlierAddressIsLeftOnlyIfAnAnswerLacksIt(t *testing.T) {
+func TestLateAnswerStopsTheAttemptsAtSilentEarlierAddresses(t *testing.T) {
+	for _, state := range []nodeState{vanished, overloaded} {
+		inVirtualCluster(t, false, func(v *virtualCluster) {
+			c := must(Connect(Options{Endpoints: []string{"all0"}, Dial: v.dial, Logger: quiet, TTL: 5 * time.Second}))
+			v.t.Cleanup(func() { c.Close() })
+			var current atomic.Value
+			current.Store(resolvingTo("127.0.0.10", "127.0.0.11"))
+			c.settings.lookup = func(ctx context.Context, host string) ([]net.IPAddr, error) {
+				return current.Load().(resolver)(ctx, host)
+			}
+			held := must(c.Lock("a").Acquire(context.Background()))
+			pass(2 * time.Second)
+			current.Store(delayed(time.Second, resolvingTo("127.0.0.12", "127.0.0.22")))
+			v.set(0, state)
+			v.set(1, state)
+			pass(time.Minute)
+			wantEqual(v.t, "the lock's error", held.Err(), nil)
+		})
+	}
+}
+
+func TestAnswerThatStopsAnAttemptServesTheNextAttempt(t *testing.T) {
 	inVirtualCluster(t, false, func(v *virtualCluster) {
-		_, held, current := cutHolder(v, failingLookup)
+		var answerAt time.Time
+		var turn int
+		// Concurrent lookups share one answer, as in net.Resolver.
+		rotating := func(ctx context.Context, host string) ([]net.IPAddr, error) {
+			var lookup resolver
+			v.locked(func() {
+				if time.Until(answerAt) <= 0 {
+					answerAt, turn = time.Now().Add(500*time.Millisecond), turn+1
+				}
+				lookup = delayed(time.Until(answerAt), resolvingTo([]string{"127.0.0.10", "127.0.0.11"}[turn%2]))
+			})
+			return lookup(ctx, host)
+		}
+		_, held, _ := cutHolderWith(v, Options{TTL: 5 * time.Second}, rotating)
+		v.set(0, vanished)
+		pass(time.Minute)
+		wantEqual(v.t, "the dials of the new address", v.dialCounts()[1], 1)
+		wantEqual(v.t, "the lock's error", held.Err(), nil)
+	})
+}
+
+func TestLookupIsRepeatedForAPendingAttempt(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		_, _, current := cutHolderWith(v, Options{TTL: time.Minute}, failingLookup)
+		v.set(0, overloaded)
+		v.set(1, down)
+		pass(35 * time.Second)
+		isClosed := func() (closed bool) {
+			v.locked(func() { closed = v.connections[0][1].closed })
+			return closed
+		}
+		wantEqual(v.t, "whether the handshake is closed during the outage", isClosed(), false)
+		current.Store(resolvingTo("127.0.0.11"))
+		pass(repeatLookupInterval)
+		wantEqual(v.t, "whether the handshake is closed after the answer", isClosed(), true)
+	})
+}
+
+func TestLookupIsNotRepeatedForAClosedConnection(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		var lookups atomic.Int32
+		_, held, _ := cutHolder(v, func(ctx context.Context, host string) ([]net.IPAddr, error) {
+			lookups.Add(1)
+			return unknownName(ctx, host)
+		})
+		pass(time.Minute)
+		v.set(0, down)
+		pass(5 * time.Minute)
+		wantEqual(v.t, "whether the lock is lost", held.Err() != nil, true)
+		before := lookups.Load()
+		pass(time.Minute)
+		wantEqual(v.t, "the further lookups", lookups.Load()-before, 0)
+	})
+}
+
+func TestExposedTokenLeavesAnEarlierAddressOnlyIfAnAnswerLacksIt(t *testing.T) {
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		_, held, current := cutHolderWith(v, Options{Token: "t"}, failingLookup)
 		pass(time.Minute)
 		current.Store(resolvingTo("127.0.0.10"))
 		pass(time.Minute)
@@ -124,9 +214,57 @@ func TestEarlierAddressIsLeftOnlyIfAnAnswerLacksIt(t *testing.T) {
 	})
 }
 
-func TestUnknownNameHasNoEarlierAddress(t *testing.T) {
+func TestUnknownNameEndsTheFallbackOnlyIfATokenIsExposed(t *testing.T) {
+	returning := func(token string) func(context.Context) (string, error) {
+		return func(context.Context) (string, error) { return token, nil }
+	}
+	unverified := &tls.Config{InsecureSkipVerify: true}
+	byConnection, byCertificate := unverified.Clone(), unverified.Clone()
+	byConnection.VerifyConnection = func(tls.ConnectionState) error { return nil }
+	byCertificate.VerifyPeerCertificate = func([][]byte, [][]*x509.Certificate) error { return nil }
+	for name, test := range map[string]struct {
+		scheme    string
+		options   Options
+		isDialled bool
+	}{
+		"no credentials":               {"http", Options{}, true},
+		"empty token":                  {"http", Options{TokenFunc: returning("\n")}, true},
+		"token":                        {"http", Options{Token: "t"}, false},
+		"token function":               {"http", Options{TokenFunc: returning("t")}, false},
+		"password":                     {"http", Options{User: "u", Password: "p"}, false},
+		"TLS for other endpoints":      {"http", Options{Token: "t", TLS: &tls.Config{}}, false},
+		"TLS":                          {"https", Options{Token: "t"}, true},
+		"configured TLS":               {"https", Options{Token: "t", TLS: &tls.Config{}}, true},
+		"unverified TLS":               {"https", Options{Token: "t", TLS: unverified}, false},
+		"TLS with a connection check":  {"https", Options{Token: "t", TLS: byConnection}, true},
+		"TLS with a certificate check": {"https", Options{Token: "t", TLS: byCertificate}, true},
+	} {
+		inVirtualCluster(t, false, func(v *virtualCluster) {
+			// The first endpoint grants the lock. The second endpoint only counts dials.
+			o := test.options
+			o.Endpoints = []string{"http://all0", test.scheme + "://all1"}
+			o.PreferredEndpoints, o.Dial, o.Logger = o.Endpoints[:1], v.dial, quiet
+			c := must(Connect(o))
+			v.t.Cleanup(func() { c.Close() })
+			c.link.known[1] = []string{"127.0.0.11"}
+			c.settings.lookup = func(ctx context.Context, host string) ([]net.IPAddr, error) {
+				if host == "all0" {
+					return resolvingTo("127.0.0.10")(ctx, host)
+				}
+				return unknownName(ctx, host)
+			}
+			v.set(1, overloaded)
+			must(c.Lock("a").Acquire(context.Background()))
+			v.set(0, down)
+			pass(time.Minute)
+			wantEqual(v.t, name+": whether the earlier address is dialled", v.dialCounts()[1] > 0, test.isDialled)
+		})
+	}
+}
+
+func TestUnknownNameIsRememberedIfATokenIsExposed(t *testing.T) {
 	inVirtualCluster(t, false, func(v *virtualCluster) {
-		_, _, current := cutHolder(v, unknownName)
+		_, _, current := cutHolderWith(v, Options{Token: "t"}, unknownName)
 		pass(time.Second)
 		current.Store(resolver(failingLookup))
 		pass(time.Minute)

@@ -1,7 +1,7 @@
 /** A lookup that waits in Node's thread pool does not prevent a reconnect. */
 import dns from "node:dns";
 import { once } from "node:events";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer } from "node:net";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { WebSocketServer } from "ws";
 import type { WireEvents } from "../../clients/typescript/core/index.js";
@@ -71,10 +71,17 @@ describe("Node's platform", () => {
     { result: "127.0.0.1", next: "an echo", redial: "127.0.0.1", lookups: 3 },
     { result: { code: "EAI_AGAIN" }, next: "an echo", redial: "127.0.0.1", lookups: 3 },
     { result: "127.0.0.2", next: "no longer resolves", redial: "127.0.0.2", lookups: 2 },
-    { result: { code: "ENOTFOUND" }, next: "no longer resolves", redial: "127.0.0.3", lookups: 3 },
+    { result: { code: "ENOTFOUND" }, next: "an echo", redial: "127.0.0.1", lookups: 3 },
+    {
+      result: { code: "ENOTFOUND" },
+      sendsToken: true,
+      next: "no longer resolves",
+      redial: "127.0.0.1",
+      lookups: 3,
+    },
   ])(
-    "checks a connection against the late result $result",
-    async ({ result, next, ...expected }) => {
+    "checks a connection against the late result $result (token: $sendsToken)",
+    async ({ result, next, sendsToken = false, ...expected }) => {
       const name = `moved${moves++}.test`;
       const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
       server.on("connection", socket => socket.on("message", data => socket.send(data)));
@@ -84,6 +91,7 @@ describe("Node's platform", () => {
       await Promise.all([addressOf(name), answer("127.0.0.1")]);
       const seen: string[] = [];
       const wire = nodePlatform.dial(`ws://${name}:${(server.address() as AddressInfo).port}`, {
+        sendsToken,
         lookupLateAfterMs: 1,
         onLateLookup: earlier => earlier,
         onOpen: () => void answer(result).then(() => wire.send(Uint8Array.of(1))),
@@ -93,13 +101,37 @@ describe("Node's platform", () => {
       onTestFinished(() => wire.close());
       await expect.poll(() => seen[0] ?? "", { timeout: 30_000 }).toContain(next);
 
-      const redial = await addressOf(name, known => {
-        if (known.length === 0) void answer("127.0.0.3");
-        return known;
-      });
+      const redial = await addressOf(name);
       expect({ redial, lookups: names().length }).toEqual(expected);
     },
   );
+
+  test("stops an attempt at a silent earlier address that the late result lacks", async () => {
+    const silent = createServer(socket => socket.resume()).listen(0, "127.0.0.1");
+    onTestFinished(() => void silent.close());
+    await once(silent, "listening");
+    const { answer, names } = heldLookups();
+    await Promise.all([addressOf("silent.test"), answer("127.0.0.1")]);
+    await new Promise(onClose =>
+      nodePlatform.dial(`ws://silent.test:${(silent.address() as AddressInfo).port}`, {
+        lookupLateAfterMs: 1,
+        onLateLookup: earlier => earlier,
+        onReached: () => void answer("127.0.0.2"),
+        onOpen: () => {},
+        onFrame: () => {},
+        onClose,
+      }),
+    );
+    expect([await addressOf("silent.test"), names().length]).toEqual(["127.0.0.2", 2]);
+  });
+
+  test("resolves a missing name in advance again", async () => {
+    const { answer, names } = heldLookups();
+    await Promise.all([addressOf("f.test"), answer("127.0.0.1")]);
+    await Promise.all([addressOf("f.test"), answer({ code: "ENOTFOUND" })]);
+    await Promise.all([nodePlatform.prepareDial?.("ws://f.test:1/v1/ws"), answer("127.0.0.2")]);
+    expect(names()).toHaveLength(3);
+  });
 
   test("resolves only unknown names in advance", async () => {
     const { answer, names } = heldLookups();

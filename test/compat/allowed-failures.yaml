@@ -1,18 +1,36 @@
 # The tests of a release that may fail against this build. README.md describes the fields and the
 # three permitted reasons. An intended change of behaviour is not one of them.
-- release: 0.9.0
-  file: test/python/test_public_members.py
+- release: 0.11.0
+  file: test/client/failed-lookup.test.ts
   tests:
-    - "test.python.test_public_members: test_the_classes_list_only_their_public_members"
-  reason: internals
-  why: >-
-    It requires that no class has any further method. Queue has gained cancel and find, and the
-    current version of the test checks the same list with them.
-- release: 0.10.0
-  file: test/python/test_public_members.py
+    - "test/client/failed-lookup.test.ts: the earlier address is used only if it is urgent and the name may still exist"
+  reason: contradicts-manual
+  quote: &dns-promise A client keeps its locks if it must reconnect while DNS is failing.
+  why: &missing-name >-
+    It expects that a missing name ends the fallback. Real resolvers also report outages as a missing
+    name, so that rule broke the quoted promise. The current version of the test checks the old
+    result for a client that sends a token without TLS.
+- release: 0.11.0
+  file: test/client/late-lookup.test.ts
   tests:
-    - "test.python.test_public_members: test_the_classes_list_only_their_public_members"
-  reason: internals
-  why: >-
-    It requires that no class has any further method. Queue has gained get, and the current version
-    of the test checks the same list with it.
+    - "test/client/late-lookup.test.ts: Node's platform > checks a connection against the late result { code: 'ENOTFOUND' }"
+  reason: contradicts-manual
+  quote: *dns-promise
+  why: *missing-name
+- release: 0.11.0
+  file: test/python/test_lookup.py
+  tests:
+    - "test.python.test_lookup: test_a_holder_reconnects_and_leaves_when_the_name_is_gone[fails]"
+    - "test.python.test_lookup: test_a_holder_reconnects_and_leaves_when_the_name_is_gone[hangs]"
+    - "test.python.test_lookup: test_an_unknown_name_has_no_earlier_address"
+  reason: contradicts-manual
+  quote: *dns-promise
+  why: *missing-name
+- release: 0.11.0
+  file: clients/go/lookup_test.go
+  tests:
+    - "holdfast/clients/go: TestEarlierAddressIsLeftOnlyIfAnAnswerLacksIt"
+    - "holdfast/clients/go: TestUnknownNameHasNoEarlierAddress"
+  reason: contradicts-manual
+  quote: *dns-promise
+  why: *missing-name

@@ -34,14 +34,16 @@ export interface WireEvents {
    * platform. Platforms that cannot resolve names never call it.
    */
   choose?(addresses: readonly string[]): string | null;
+  /** Whether the hello message will contain a token or password. */
+  readonly sendsToken?: boolean;
   /** A lookup of the host name has begun. It ends with `choose` or `onClose`. */
   onLookup?(): void;
   /** The time after which the platform first calls `onLateLookup`. */
   readonly lookupLateAfterMs?: number;
   /**
-   * The lookup is late, or has failed temporarily. Returns which of the name's earlier addresses
-   * may replace its result. If the list is empty and the lookup is pending, the platform calls
-   * again soon. Null stops the calls.
+   * The lookup is late, or has failed. Returns which of the name's earlier addresses may replace
+   * its result. If the list is empty and the lookup is pending, the platform calls again soon. Null
+   * stops the calls.
    */
   onLateLookup?(known: readonly string[]): readonly string[] | null;
   /** The TCP connection is established. Platforms that cannot observe this never call it. */

@@ -6,6 +6,10 @@
  * replace a late or failed lookup with the name's previous result. Operators move clients to
  * another cluster by changing a name, so such a connection lasts only until a lookup contradicts
  * it.
+ *
+ * Resolvers also report some outages as a missing name, for example if a search domain does not
+ * answer. A missing name therefore counts as a failed lookup, except where the next owner of the
+ * address could read the client's token.
  */
 import dns, { type LookupAddress, type LookupOptions } from "node:dns";
 import { isIP, type LookupFunction } from "node:net";
@@ -24,15 +28,26 @@ const MAX_KNOWN_NAMES = 1_000;
 /** The options with which `net.connect` resolves a name. */
 const CONNECT_OPTIONS = { hints: process.platform === "win32" ? 0 : dns.ADDRCONFIG };
 
-/** The last successful result for each name, oldest first. */
-const known = new Map<string, LookupAddress[]>();
+interface KnownName {
+  /** The last successful result. */
+  readonly addresses: LookupAddress[];
+  /** Whether a later lookup has reported that the name does not exist. */
+  isMissing: boolean;
+}
 
-/** Other failures, such as a timeout, say nothing about the name's addresses. */
+/** The resolved names, oldest first. Clients with and without a token share this map. */
+const known = new Map<string, KnownName>();
+
 const isUnknownName = (error: NodeJS.ErrnoException | null): boolean => error?.code === "ENOTFOUND";
+
+function earlierAddresses(host: string, exposesToken: boolean): LookupAddress[] {
+  const name = known.get(host);
+  return name === undefined || (name.isMissing && exposesToken) ? [] : name.addresses;
+}
 
 function remember(host: string, found: LookupAddress[]): LookupAddress[] {
   known.delete(host);
-  known.set(host, found);
+  known.set(host, { addresses: found, isMissing: false });
   const [oldest = host] = known.keys();
   if (known.size > MAX_KNOWN_NAMES) known.delete(oldest);
   return found;
@@ -47,7 +62,8 @@ const pending = new Map<string, SharedRequest<LookupAddress[]>>();
 const lookUp = (host: string, options: LookupOptions): Promise<LookupAddress[]> =>
   new Promise((resolve, reject) =>
     dns.lookup(host, { ...options, all: true }, (error, found) => {
-      if (isUnknownName(error)) known.delete(host);
+      const name = known.get(host);
+      if (name !== undefined && isUnknownName(error)) name.isMissing = true;
       if (error) reject(error);
       else resolve(remember(host, found));
     }),
@@ -62,10 +78,14 @@ function sharedLookup(host: string, options: LookupOptions): Promise<LookupAddre
     .finally(() => pending.get(key)?.isIdle && pending.delete(key));
 }
 
-const timelyResult = (host: string, lookup: Promise<LookupAddress[]>, events: WireEvents) =>
+const timelyResult = (
+  lookup: Promise<LookupAddress[]>,
+  fallback: () => LookupAddress[],
+  events: WireEvents,
+) =>
   new Promise<LookupAddress[]>((resolve, reject) => {
     const offer = (): void => {
-      const earlier = known.get(host) ?? [];
+      const earlier = fallback();
       const usable = events.onLateLookup?.(earlier.map(({ address }) => address));
       if (!usable) return;
       if (usable.length > 0) resolve(earlier.filter(({ address }) => usable.includes(address)));
@@ -76,18 +96,22 @@ const timelyResult = (host: string, lookup: Promise<LookupAddress[]>, events: Wi
       .catch(error => {
         // If the client takes the earlier addresses, the rejection below has no effect.
         clearTimeout(timer);
-        if (known.has(host)) offer();
+        if (fallback().length > 0) offer();
         throw error;
       })
       .finally(() => clearTimeout(timer))
       .then(resolve, reject);
   });
 
-/** Resolves with null if the lookup fails temporarily. */
-const contradicts = (lookup: Promise<LookupAddress[]>, dialled: LookupAddress[]) =>
+/** Resolves with null if the lookup must be repeated. */
+const contradicts = (
+  lookup: Promise<LookupAddress[]>,
+  dialled: LookupAddress[],
+  exposesToken: boolean,
+) =>
   lookup.then(
     current => !dialled.every(({ address }) => current.some(one => one.address === address)),
-    error => isUnknownName(error) || null,
+    error => (exposesToken && isUnknownName(error)) || null,
   );
 
 const pause = (ms: number) => new Promise(resolve => setTimeout(resolve, ms).unref());
@@ -111,14 +135,17 @@ function nameIn(url: string): string | null {
   return hostname.startsWith("[") || isIP(hostname) !== 0 ? null : hostname;
 }
 
-/** Resolves the URL's name, unless the name has known addresses. */
+/** Resolves the URL's name, unless every client can use its known addresses. */
 export async function lookUpInAdvance(url: string): Promise<void> {
   const name = nameIn(url);
+  if (name === null || known.get(name)?.isMissing === false) return;
   // A connection attempt reports the failure if the name is ever needed.
-  if (name !== null && !known.has(name)) await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
+  await sharedLookup(name, CONNECT_OPTIONS).catch(() => {});
 }
 
 export interface Dialled {
+  /** Whether any server at the dialled address would receive a token or password. */
+  readonly exposesToken: boolean;
   isClosed(): boolean;
   /** Called if a later lookup shows that the name has lost the dialled address. */
   onOutdated(): void;
@@ -129,12 +156,13 @@ export const lookupFor =
   (host, options, done) => {
     events.onLookup?.();
     const lookup = corrections.get(host) ?? sharedLookup(host, options);
-    timelyResult(host, lookup, events).then(
+    const exposesToken = dialled?.exposesToken ?? false;
+    timelyResult(lookup, () => earlierAddresses(host, exposesToken), events).then(
       found => {
         const chosen = events.choose?.(found.map(({ address }) => address)) ?? null;
         const usable = found.filter(({ address }) => chosen === null || address === chosen);
         const confirm = async (latest: Promise<LookupAddress[]>): Promise<void> => {
-          const isOutdated = await contradicts(latest, usable);
+          const isOutdated = await contradicts(latest, usable, exposesToken);
           if (isOutdated === true) {
             keepCorrection(host, latest);
             dialled?.onOutdated();

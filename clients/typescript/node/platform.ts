@@ -13,7 +13,13 @@ import { defaultOwner } from "./owner.js";
 import { reasonOf, refusalOf } from "./refusal.js";
 import { scopes } from "./scopes.js";
 import { sleptClock } from "./slept-clock.js";
-import { connectionOptions, ownCertificateFailure, tlsFactsOf, tlsFailure } from "./tls.js";
+import {
+  connectionOptions,
+  isVerifying,
+  ownCertificateFailure,
+  tlsFactsOf,
+  tlsFailure,
+} from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
 const SUBPROTOCOL = "holdfast.v1.msgpack";
@@ -46,9 +52,11 @@ function dial(url: string, events: WireEvents, tls: Certificates, reusesFrames: 
     setImmediate(() => events.onClose(`cannot load the certificates: ${(error as Error).message}`));
     return NO_WIRE;
   }
+  const isVerified = url.startsWith("wss:") && isVerifying(process.env);
   const socket: WebSocket = new WebSocket(url, SUBPROTOCOL, {
     ...certificates,
     lookup: lookupFor(events, {
+      exposesToken: events.sendsToken === true && !isVerified,
       isClosed: () => socket.readyState >= WebSocket.CLOSING,
       onOutdated: () => {
         failure = "the name no longer resolves to this address";

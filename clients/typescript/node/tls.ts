@@ -67,11 +67,14 @@ function hasPrivateCa(tls: TlsOptions): boolean {
   }
 }
 
+/** Whether Node verifies the certificates of servers. */
+export const isVerifying = (variables: NodeJS.ProcessEnv): boolean =>
+  variables.NODE_TLS_REJECT_UNAUTHORIZED !== "0";
+
 export function tlsFactsOf(tls: TlsOptions, variables: NodeJS.ProcessEnv): TlsFacts {
-  const isVerifying = variables.NODE_TLS_REJECT_UNAUTHORIZED !== "0";
   return {
     hasCertificate: tls.cert !== undefined || tls.certFile !== undefined,
-    identifiesCluster: isVerifying && (Boolean(tls.serverName) || hasPrivateCa(tls)),
+    identifiesCluster: isVerifying(variables) && (Boolean(tls.serverName) || hasPrivateCa(tls)),
   };
 }
 

@@ -196,6 +196,7 @@ export class ConnectionAttempt {
     this.#token = token;
     this.#beginStep();
     this.#wire = this.#platform.dial(this.target.url, {
+      sendsToken: Boolean(token?.trim()),
       onLookup: () => this.#beginStep("the name was not resolved"),
       lookupLateAfterMs: this.target.lookupLateAfterMs,
       onLateLookup: known => {

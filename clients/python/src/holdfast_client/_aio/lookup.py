@@ -2,6 +2,10 @@
 
 Operators move clients to another cluster by changing a name, so a connection to an earlier address
 lasts only until a lookup contradicts it.
+
+Resolvers also report some outages as a missing name, for example if a search domain does not
+answer. A missing name therefore counts as a failed lookup, except where the next owner of the
+address could read the client's token.
 """
 
 from __future__ import annotations
@@ -27,11 +31,6 @@ CORRECTION_LASTS = 3.0
 _NO_SUCH_NAME = (socket.EAI_NONAME, getattr(socket, "EAI_NODATA", socket.EAI_NONAME))
 
 
-def _is_unknown_name(error: BaseException | None) -> bool:
-    """Other failures, such as a timeout, say nothing about the name's addresses."""
-    return isinstance(error, socket.gaierror) and error.errno in _NO_SUCH_NAME
-
-
 class _Correction(Targets):
     """A result that has just closed a connection, and that the reconnect therefore uses.
 
@@ -44,18 +43,27 @@ class _Correction(Targets):
 
 
 class Lookup:
-    def __init__(self, host: str, port: int, resolve: Resolve, known: Known) -> None:
+    """`exposes_token` is true if any server at the address would receive a token or password."""
+
+    def __init__(
+        self, host: str, port: int, resolve: Resolve, known: Known, exposes_token: bool = False
+    ) -> None:
         self._name = (host, port)
         self._resolve = resolve
         self._known = known
+        self._exposes_token = exposes_token
         #: False if `targets` has returned earlier addresses.
         self.is_confirmed = True
+
+    def _ends_fallback(self, error: Exception) -> bool:
+        is_unknown_name = isinstance(error, socket.gaierror) and error.errno in _NO_SUCH_NAME
+        return is_unknown_name and self._exposes_token
 
     async def _current(self) -> Targets:
         try:
             resolved = await self._resolve(*self._name)
         except OSError as error:
-            if _is_unknown_name(error):
+            if self._ends_fallback(error):
                 self._known.pop(self._name, None)
             raise
         targets = self._known[self._name] = {str(target[0]): target for *_, target in resolved}
@@ -95,6 +103,6 @@ class Lookup:
                 # The next lookup joins the pending lookup, so a slow answer still counts.
                 await asyncio.sleep(OFFER_EVERY)
             except Exception as error:
-                if _is_unknown_name(error):
+                if self._ends_fallback(error):
                     return True
                 await asyncio.sleep(REPEAT_AFTER)

@@ -92,7 +92,9 @@ class AsyncioPlatform:
 
     def dial(self, url: str, events: WireEvents) -> Socket:
         tls = self._settings.tls
-        socket = contextvars.Context().run(Socket, url, events, tls, self._resolve, self._known)
+        socket = contextvars.Context().run(
+            Socket, url, events, tls, self._resolve, self._known, events.sends_token
+        )
         self._sockets.add(socket)
         socket.ended.add_done_callback(lambda _: self._sockets.discard(socket))
         return socket

@@ -62,11 +62,13 @@ class Socket(asyncio.BufferedProtocol):
         tls: Union[Tls, ssl.SSLContext, None],
         resolve: Resolve = look_up,
         known: Known | None = None,
+        sends_token: bool = False,
     ) -> None:
         self._loop = asyncio.get_running_loop()
         self._uri = parse_uri(url)
         known = {} if known is None else known
-        self._lookup = Lookup(self._uri.host, self._uri.port, resolve, known)
+        exposes_token = sends_token and not (self._uri.secure and _verifies(tls))
+        self._lookup = Lookup(self._uri.host, self._uri.port, resolve, known, exposes_token)
         self._events = events
         self._tls = tls
         self._protocol = ClientProtocol(
@@ -262,6 +264,10 @@ def _is_address(host: str) -> bool:
     except ValueError:
         return False
     return True
+
+
+def _verifies(tls: Union[Tls, ssl.SSLContext, None]) -> bool:
+    return not isinstance(tls, ssl.SSLContext) or tls.verify_mode != ssl.CERT_NONE
 
 
 def _context(tls: Union[Tls, ssl.SSLContext, None]) -> ssl.SSLContext:

@@ -139,6 +139,10 @@ class Attempt:
         self._begin_step(None)
         self.wire = self._platform.dial(self.url, self)
 
+    @property
+    def sends_token(self) -> bool:
+        return "token" in self._hello
+
     def on_lookup(self) -> None:
         if not self._is_over:
             self._begin_step("the name lookup")

@@ -24,6 +24,10 @@ class Wire(Protocol):
 
 
 class WireEvents(Protocol):
+    @property
+    def sends_token(self) -> bool:
+        """Whether the hello message will contain a token or password."""
+
     def on_lookup(self) -> None:
         """Called before a name is resolved. `choose` follows if the lookup succeeds."""
 

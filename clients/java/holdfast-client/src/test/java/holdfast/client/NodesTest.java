@@ -112,6 +112,33 @@ class NodesTest extends ClientFixture {
   }
 
   @Test
+  void aMissingNameKeepsItsKnownAddresses() throws Exception {
+    var exists = new AtomicBoolean(true);
+    var failures = new AtomicInteger();
+    Nodes.Resolver resolver =
+        host -> {
+          if (!exists.get()) {
+            failures.incrementAndGet();
+            throw new UnknownHostException(host);
+          }
+          return new InetAddress[] {loopback(1)};
+        };
+    var core = new Core(named("cluster.test").settings(), resolver);
+    Holdfast hf = closedLater(new Holdfast(core));
+    Nodes nodes = core.transport.nodes;
+    eventually().until(() -> nodes.count() == 1);
+    exists.set(false);
+    // The lookups of a name run in turn, so the second failure shows that the first was handled.
+    eventually()
+        .until(
+            () -> {
+              nodes.resolveSoon();
+              return failures.get() > 1;
+            });
+    assertThat(hf.sequence(name).next()).isOne();
+  }
+
+  @Test
   void aNameThatCannotBeResolvedYetIsLookedUpAgain() throws Exception {
     var exists = new AtomicBoolean();
     Nodes.Resolver resolver =
