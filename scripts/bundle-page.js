@@ -32,7 +32,7 @@ const withoutErrorTexts = {
       : null,
 };
 
-/** The parts of the client that the type `PageClient` in src/ui/connection.ts does not offer. */
+/** The parts of the client that `PageClient` and `Credentials` in src/ui/connection.ts exclude. */
 const UNUSED = [
   "cluster/cluster",
   "cluster/leases",
@@ -50,6 +50,7 @@ const UNUSED = [
   "queue/queue-pushes",
   "queue/queue-tenants",
   "queue/queue-worker",
+  "request/token-check",
   "request/wait-reserve",
   "session/lease",
   "session/lease-request",

@@ -113,6 +113,7 @@ export class Player {
       this.#cluster.endedLeases.set(String(this.#grant(end).lease), reason);
     },
     refuse: ({ refuse }) => void this.#cluster.refusedTokens.add(String(refuse)),
+    denied: ({ denied }) => this.#cluster.storeDenial(this.#named(denied)),
     token: ({ token }) => this.#writeToken(String(token)),
     cancelled: step => this.#cancelled(step),
     cluster: ({ cluster }) => {

@@ -120,6 +120,8 @@ export class ScriptedCluster {
   /** The reason why each lease ended. A lease without a reason is still being expired. */
   readonly endedLeases = new Map<string, unknown>();
   readonly refusedTokens = new Set<string>();
+  /** The IDs of the requests whose `NOT_AUTHENTICATED` is stored, as before log format 12. */
+  readonly #storedDenials = new Set<string>();
   /** Fields for all welcomes, such as the leader. */
   welcome: Fields = {};
   /** The arrival time of the last keep-alive or lease grant that was answered. */
@@ -175,12 +177,18 @@ export class ScriptedCluster {
     this.requests.push(request);
     if (op !== "lease.keepalive") this.lastUsed = connection;
     const stored = this.#stored.get(requestId(request));
-    if (this.refusedTokens.has(String(connection.hello.token ?? "")))
+    const isRefused = this.refusedTokens.has(String(connection.hello.token ?? ""));
+    if (isRefused || this.#storedDenials.has(requestId(request)))
       connection.send({ id, error: wireError("NOT_AUTHENTICATED") });
     else if (stored !== undefined) connection.send({ id, ok: stored });
     else if (this.unavailable.has(op)) connection.send({ id, error: wireError("UNAVAILABLE") });
     else if (this.held.has(op)) this.pending.push(request);
     else this.answer(request);
+  }
+
+  /** Rejects every retry of `request`, whatever its token. The request itself gets no response. */
+  storeDenial(request: Pending): void {
+    this.#storedDenials.add(requestId(request));
   }
 
   /** Returns the fields that a welcome and the response to a probe share. */

@@ -56,6 +56,8 @@ type call struct {
 	labelled []byte
 	// onPosition, if set, is called with the lock held while the caller is waiting.
 	onPosition func([]LockHolder)
+	// onRetry, if set, is called with the lock held for each rejection that leads to a retry.
+	onRetry func(*Error)
 	// wait is the waitMs parameter, which is added to params when the request is sent. It is
 	// omitted if it is 0. waitEnd is the instant at which a limited wait is over.
 	wait    time.Duration
@@ -68,15 +70,18 @@ type call struct {
 	// before any later event is handled. It returns the error for the caller.
 	then func(result json.RawMessage, err *Error) *Error
 
-	id          int64 // stays the same in retries, so that the cluster recognizes them
-	state       callState
-	doubt       bool // an earlier attempt may have taken effect
-	renumbered  bool // that attempt had another id, so the cluster cannot recognize it
-	abandoned   bool // the caller has received an error, but the request continues
-	alone       bool // a ready node rejects the call, so other writes do not wait for it
-	attempts    int
-	lastFailure *Error
-	bytes       int // the share of the outbox's bytes in flight
+	id         int64 // stays the same in retries, so that the cluster recognizes them
+	state      callState
+	doubt      bool // an earlier attempt may have taken effect
+	renumbered bool // that attempt had another id, so the cluster cannot recognize it
+	abandoned  bool // the caller has received an error, but the request continues
+	alone      bool // a ready node rejects the call, so other writes do not wait for it
+	// denialIsFinal is true if a new token cannot help, because the call was rejected while the
+	// token was valid.
+	denialIsFinal bool
+	attempts      int
+	lastFailure   *Error
+	bytes         int // the share of the outbox's bytes in flight
 
 	sentAt     instant // the stamp of a keep-alive, or a time before the first attempt of a claim
 	deadline   instant // when the caller gives up
@@ -140,6 +145,11 @@ type callTable struct {
 	// Until readyUntil, UNAVAILABLE concerns only the rejected call, because the node has reported
 	// that it is ready. The client does not ask for that report again before askAt.
 	readyUntil, askAt instant
+
+	// denied contains the calls whose rejections the pending check of the token will explain. It is
+	// nil if no check is pending.
+	denied     map[*call]bool
+	acceptedAt instant // when a keep-alive last succeeded, which shows that the token was valid
 }
 
 func (t *callTable) nextID() int64 {

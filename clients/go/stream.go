@@ -1,9 +1,11 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"maps"
 	"time"
 )
@@ -14,6 +16,8 @@ const (
 	maxUnreadBytes  = 64 << 20
 
 	restartBackoff = 200 * time.Millisecond
+	// A stream has no timeout, so only the log can show that it is not running.
+	streamWarningAfter = time.Minute
 )
 
 // A subscription is a watch or an observer. It consists of one stream after another, each of which
@@ -28,6 +32,9 @@ type subscription struct {
 	// noHistory is true if the operation takes no from, and always starts with the current state.
 	noHistory bool
 	stream    *stream // the current stream, or nil; the client's lock guards it
+	// warnAt is when a rejection is logged. It is 0 until the first rejection since a stream last
+	// started. The client's lock guards it.
+	warnAt instant
 }
 
 // isDelivered reports whether all events that have arrived were delivered. Only a subscription
@@ -138,6 +145,7 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 		params["from"] = sub.next
 	}
 	k := newCall(sub.op, params, perConnection)
+	k.onRetry = func(err *Error) { c.streamRejected(sub, err) }
 	k.then = func(result json.RawMessage, err *Error) *Error {
 		if err != nil {
 			if err.Code == "CANCELLED" || errors.Is(err, context.DeadlineExceeded) {
@@ -145,7 +153,7 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 			}
 			return err
 		}
-		c.streams[k.id] = s
+		c.streams[k.id], sub.warnAt = s, 0
 		var started struct{ Revision int64 }
 		if err := decode(k.op, result, &started); err != nil {
 			return err
@@ -161,6 +169,18 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 		return nil
 	}
 	return k
+}
+
+func (c *Client) streamRejected(sub *subscription, err *Error) {
+	if now := c.clock.now(); sub.warnAt == 0 {
+		sub.warnAt = now + streamWarningAfter
+	} else if now >= sub.warnAt {
+		sub.warnAt = never
+		c.log(slog.LevelWarn,
+			"holdfast: a stream has been rejected for a minute, and is still being retried",
+			"op", sub.op, "name", cmp.Or(sub.params["name"], sub.params["key"], sub.params["prefix"]),
+			"error", err)
+	}
 }
 
 func (c *Client) streamEvent(m *message, size int) {

@@ -30,6 +30,8 @@ const FEW_UNREAD = 512;
 const MAX_UNREAD_LENGTH = 256 * 1024 * 1024;
 const LITTLE_UNREAD_LENGTH = MAX_UNREAD_LENGTH / 8;
 const RESTART_AFTER_MS = 200;
+/** A stream has no timeout, so only the log can show that it is not running. */
+const WARN_AFTER_MS = 60_000;
 const LONGEST_TURN_MS = 10;
 
 export interface StreamPlan<Item> {
@@ -90,6 +92,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
    */
   #turnEndMs = 0;
   #restart: Cancel | null = null;
+  /** When a rejection is logged. Null until the first rejection since the stream last started. */
+  #warnAtMs: number | null = null;
 
   constructor(
     platform: Platform,
@@ -234,13 +238,27 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     const { op, params } = this.#plan;
     const from = this.#next > 0 ? { from: this.#next } : {};
     const call = new Call(op, { ...params, ...from }, ok => this.#started(ok), STREAM);
+    call.onRetry = error => this.#rejected(error);
     this.#call = call;
     this.#requests.startStream(call, this).catch(error => {
       if (this.#call === call) this.#broken(error as HoldfastError);
     });
   }
 
+  #rejected({ message }: HoldfastError): void {
+    const nowMs = this.#platform.monotonicMs();
+    this.#warnAtMs ??= nowMs + WARN_AFTER_MS;
+    if (nowMs < this.#warnAtMs) return;
+    this.#warnAtMs = Number.POSITIVE_INFINITY;
+    const { op, params } = this.#plan;
+    const subject = JSON.stringify(String(params.name ?? params.key ?? params.prefix ?? ""));
+    this.#platform.warn?.(
+      `${op} of ${subject} has been rejected for a minute, and is still being retried: ${message}`,
+    );
+  }
+
   #started(ok: Fields): void {
+    this.#warnAtMs = null;
     const revision = ok.revision;
     if (!this.#plan.resumesFromStart || typeof revision !== "number") return;
     // Record the start revision, so that a reconnect before the first event misses nothing.

@@ -126,6 +126,8 @@ export class Call {
   isPossibleDuplicate = false;
   /** True if the call failed authentication and has been resent with a new token. */
   isIdentifiedAgain = false;
+  /** True if a new token cannot help, because the call was rejected while the token was valid. */
+  isDenialFinal = false;
   attempts = 0;
   sentAtMs = 0;
   /** For a lock request, the clock readings from before its first attempt. */
@@ -179,6 +181,8 @@ export class Call {
   /** Called after the call is removed from all lists and before its promise is settled. */
   onDone: ((call: Call) => void) | null = null;
   onPosition: ((event: Fields) => void) | null = null;
+  /** Called for each rejection after which the request is retried. */
+  onRetry: ((error: HoldfastError) => void) | null = null;
   /** Called when no node can currently serve the call, so that the caller can stop waiting. */
   onStalled: (() => void) | null = null;
   /**

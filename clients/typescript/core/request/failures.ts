@@ -145,6 +145,13 @@ export function rejectedInDoubt(cause: HoldfastError): OutcomeUnknownError {
   });
 }
 
+/** Creates the error for a resent write that is rejected although the token is valid. */
+export const storedDenial = (call: Call): OutcomeUnknownError =>
+  outcomeUnknown(
+    call,
+    "the current token is valid, but the cluster repeats its rejection of an attempt with an earlier token",
+  );
+
 /** Creates the error for a request whose `waitMs` expired before it could be queued or requeued. */
 export function waitOver(call: Call): WaitTimeoutError {
   const message = `${call.op}: not granted within waitMs; the request is no longer queued`;

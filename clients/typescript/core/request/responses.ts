@@ -6,8 +6,9 @@ import type { Platform } from "../platform.js";
 import { fieldsOf, unreadable } from "../protocol/parse.js";
 import { type Call, type Fields, KEEPALIVE, STREAM } from "./call.js";
 import type { Dispatcher } from "./dispatcher.js";
-import { errorFor, outcomeUnknown, rejectedInDoubt } from "./failures.js";
+import { errorFor, outcomeUnknown, rejectedInDoubt, storedDenial } from "./failures.js";
 import { backoffMs, streamRetryAtMs } from "./outage.js";
+import { TokenCheck } from "./token-check.js";
 
 /**
  * The retry delay after a token was rejected. The delay is constant, because with random delays a
@@ -46,7 +47,7 @@ export interface RequestsWatcher {
  */
 type Reaction = "retry" | "retryDenied" | "renumber" | "renewToken" | "fail";
 
-function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reaction {
+function reactionTo(call: Call, code: ErrorCode, mayRenew: boolean): Reaction {
   if (isTransient(code)) return "retry";
   if (code === "OUTCOME_UNKNOWN" && call.isWrite && !call.goesOnce) return "retry";
   // The request id is too old. If the request may have taken effect, resending it with a new id
@@ -54,7 +55,7 @@ function reactionTo(call: Call, code: ErrorCode, hasNewTokens: boolean): Reactio
   // release is harmless.
   if (code === "REQUEST_EXPIRED" && (!call.isOutcomeUnknown || call.policy.untilAnswered === true))
     return "renumber";
-  if (code === "NOT_AUTHENTICATED" && hasNewTokens && !call.isIdentifiedAgain) return "renewToken";
+  if (code === "NOT_AUTHENTICATED" && mayRenew && !call.isIdentifiedAgain) return "renewToken";
   // Keep retrying a release. The lease survives if the client authenticates again, so a dropped
   // release would leave the lock held and block other clients.
   if (code === "NOT_AUTHENTICATED" && call.policy.outlivesDenial === true) return "retryDenied";
@@ -66,6 +67,7 @@ export class Responses {
   readonly #dispatcher: Dispatcher;
   readonly #watcher: RequestsWatcher;
   readonly #tokens: TokenExchange;
+  readonly #tokenCheck: TokenCheck;
   /** The listener for `lost`, `leaseEnded`, `itemLost` and `yield` events. */
   onLost: (event: Fields) => void = () => {};
 
@@ -74,6 +76,7 @@ export class Responses {
     this.#dispatcher = dispatcher;
     this.#watcher = watcher;
     this.#tokens = new TokenExchange(platform, dispatcher.link);
+    this.#tokenCheck = new TokenCheck(dispatcher);
   }
 
   /** Handles the messages of one frame. Throws MessageError if a message is invalid. */
@@ -92,10 +95,8 @@ export class Responses {
    * Returns whether `error` is a rejection of the token and a new token may become available, in
    * which case a retry may succeed.
    */
-  mayGetToken({ code, message }: HoldfastError): boolean {
-    if (code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) return false;
-    this.#dispatcher.link.renewToken(message);
-    return true;
+  mayGetToken({ code }: HoldfastError): boolean {
+    return code === "NOT_AUTHENTICATED" && this.#tokens.mayCome();
   }
 
   #event(event: unknown, id: unknown, message: Fields): void {
@@ -160,14 +161,15 @@ export class Responses {
     if (call === undefined) return;
     outbox.answered(call);
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
-    const reaction = reactionTo(call, error.code, link.hasNewTokens);
+    const reaction = reactionTo(call, error.code, link.hasNewTokens && !call.isDenialFinal);
     if (reaction !== "retry") outage.served(call);
-    if (reaction !== "fail" || error.code !== "NOT_AUTHENTICATED" || !this.#tokens.mayCome()) {
+    if ((reaction === "fail" && call.isDenialFinal) || !this.mayGetToken(error)) {
       this.#react(reaction, call, error);
       return;
     }
     this.#retryDenied(call, error);
-    link.renewToken(error.message);
+    call.isIdentifiedAgain = true;
+    this.#tokenCheck.rejected(call, error.message);
   }
 
   #react(reaction: Reaction, call: Call, error: HoldfastError): void {
@@ -215,12 +217,14 @@ export class Responses {
     const isSurplus = call.policy === STREAM && error.code === "OVERLOADED";
     const isAlone = awaitsRecovery(error);
     call.isAlone = isAlone;
-    if (!isSurplus && !isAlone) this.#watcher.onService(false);
+    const isDenied = error.code === "NOT_AUTHENTICATED";
+    // A rotation that needs only one new connection is no outage.
+    const isRotation = isDenied && link.hasNewTokens && !call.isIdentifiedAgain;
+    if (!isSurplus && !isAlone && !isRotation) this.#watcher.onService(false);
     const nowMs = this.#platform.monotonicMs();
     outbox.settled(call);
     let retryAtMs = isAlone ? null : outage.refused(call, error);
     if (retryAtMs === null) {
-      const isDenied = error.code === "NOT_AUTHENTICATED";
       retryAtMs = isSurplus
         ? streamRetryAtMs(this.#platform, call.attempts)
         : nowMs +
@@ -234,6 +238,7 @@ export class Responses {
     if (isAlone) outage.dropped(call);
     deadlines.add(retryAtMs, nowMs);
     call.onStalled?.();
+    call.onRetry?.(error);
     if (error.code === "SHUTTING_DOWN") link.rotate(error.message);
   }
 }
@@ -255,7 +260,9 @@ const mayRenumber = (call: Call): boolean =>
 export function finalError(call: Call, error: HoldfastError): HoldfastError {
   if (call.isPossibleDuplicate)
     return outcomeUnknown(call, `the request was resent and then failed with ${error.message}`);
-  return isInDoubt(call) && BEFORE_DEDUPLICATION.has(error.code) ? rejectedInDoubt(error) : error;
+  if (!isInDoubt(call) || !BEFORE_DEDUPLICATION.has(error.code)) return error;
+  const isStored = call.isDenialFinal && error.code === "NOT_AUTHENTICATED";
+  return isStored ? storedDenial(call) : rejectedInDoubt(error);
 }
 
 /** Undoes the result of a call whose caller has given up. An invalid result cannot be undone. */

@@ -184,6 +184,7 @@ class Call:
         "done",
         "doubt",
         "id",
+        "is_denial_final",
         "is_rejected_alone",
         "is_write",
         "labelled",
@@ -193,6 +194,7 @@ class Call:
         "on_late_rejection",
         "on_position",
         "on_removed",
+        "on_retry",
         "on_unknown",
         "op",
         "params",
@@ -226,6 +228,8 @@ class Call:
         self.was_renumbered = False
         #: True if a ready node rejects this request, so that other writes do not wait for it.
         self.is_rejected_alone = False
+        #: True if a new token cannot help, because the call was rejected with a valid token.
+        self.is_denial_final = False
         self.attempts = 0
         self.denied_at = FOREVER
         self.retry_at = 0.0
@@ -248,6 +252,8 @@ class Call:
         self.on_unknown: Callable[[], None] | None = None
         #: Called if the cluster rejects the request after the caller has given up.
         self.on_late_rejection: Callable[[HoldfastError], None] | None = None
+        #: Called for each rejection after which the request is retried.
+        self.on_retry: Callable[[HoldfastError], None] | None = None
         self.on_removed: Callable[[], None] | None = None
         self.on_position: Callable[[Fields], None] | None = None
         self.last_failure: HoldfastError | None = None

@@ -51,6 +51,15 @@ def rejected_in_doubt(error: HoldfastError) -> OutcomeUnknown:
     )
 
 
+def stored_denial(call: Call) -> OutcomeUnknown:
+    """Returns the error for a resent write that is rejected although the token is valid."""
+    return outcome_unknown(
+        call,
+        "the current token is valid, but the cluster repeats its rejection of an attempt with an "
+        "earlier token",
+    )
+
+
 def wait_over(call: Call) -> HoldfastError:
     message = f"{call.op}: not granted in time; the request is no longer queued"
     return WaitTimeout(message, code="WAIT_TIMEOUT", retryable=True)

@@ -11,11 +11,12 @@ from typing import Callable
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
 from .call import KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
 from .earlier_leases import EarlierLeases
-from .failures import out_of_time, outcome_unknown, rejected_in_doubt, wait_over
+from .failures import out_of_time, outcome_unknown, rejected_in_doubt, stored_denial, wait_over
 from .link import Link
 from .open_calls import OpenCalls
 from .outbox import Outbox
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
+from .token_check import TokenCheck
 from .wire import packed
 
 FIRST_RETRY_MS = 20
@@ -65,6 +66,8 @@ def _final_error(call: Call, error: HoldfastError) -> HoldfastError:
         return error
     if call.was_renumbered and call.policy is not RELEASE:
         return outcome_unknown(call, error.message)
+    if call.is_denial_final and error.code == "NOT_AUTHENTICATED":
+        return stored_denial(call)
     return rejected_in_doubt(error) if error.code in _BEFORE_DEDUPLICATION else error
 
 
@@ -80,6 +83,9 @@ class Requests:
         self.earlier_leases = EarlierLeases(
             lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
         )
+        self._token_check = TokenCheck(link, lambda check: self.run(check, FOREVER))
+        #: The time of the last successful keep-alive, which shows that the token was valid.
+        self._accepted_at = -FOREVER
         self._closed: HoldfastError | None = None
         #: Set while a write waits to be retried. Later writes queue behind it.
         self._stalled = False
@@ -310,6 +316,8 @@ class Requests:
         self._finished(call)
         if call.is_write:
             self._served()
+        elif call.op == "lease.keepalive":
+            self._accepted_at = self._platform.now()
         if not call.settled:
             call.settle(ok, None)
         elif call.undo is not None:
@@ -340,8 +348,8 @@ class Requests:
             self._renumber(call)
             self._enqueue(call)
         elif code == "NOT_AUTHENTICATED" and self._waits_for_token(call):
-            self._park(call, error, DENIED_RETRY_MS if call.attempts else 0)
-            self._link.renew_token(error.message)
+            self._park(call, error, DENIED_RETRY_MS)
+            self._token_check.rejected(call, error.message)
         else:
             self._finished(call)
             if call.needs_quorum and call.is_write:
@@ -356,15 +364,17 @@ class Requests:
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
 
-        The node stores the rejection under the old request id, so the retry needs a new id.
+        The node may store the rejection under the old request id, so the retry needs a new id.
         However, if an earlier attempt may have taken effect, the call keeps its id, because a new
         id could apply the call twice. A release always gets a new id, because a duplicate release
         is harmless.
         """
         now = self._platform.now()
-        call.denied_at = min(call.denied_at, now)
+        # A request can wait through several rotations, and each of them gets the full time.
+        if call.denied_at == FOREVER or call.denied_at < self._accepted_at:
+            call.denied_at = now
         is_release = call.policy is RELEASE
-        if not is_release and not self._link.has_new_tokens:
+        if not is_release and (call.is_denial_final or not self._link.has_new_tokens):
             return False
         if not is_release and now - call.denied_at > EXCHANGE_MS:
             return False
@@ -398,6 +408,8 @@ class Requests:
         elif call.is_write:
             self._hold_back_writes(call, error.code)
         self._deadlines.add(call.retry_at)
+        if call.on_retry is not None:
+            call.on_retry(error)
         if error.code == "SHUTTING_DOWN":
             self._link.rotate(error.message)
 

@@ -6,6 +6,7 @@ If the reader is slow, the stream is paused at the node.
 
 from __future__ import annotations
 
+import logging
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, error_from
@@ -16,10 +17,14 @@ from .platform import FOREVER, Cancel, Fields, Platform
 from .requests import Requests
 from .wire import size_of
 
+log = logging.getLogger("holdfast")
+
 #: A stream is paused when its unread events exceed this count or this approximate size.
 MAX_UNREAD = 4096
 MAX_UNREAD_BYTES = 64 * 1024 * 1024
 RESTART_MS = 200
+#: A stream has no timeout, so only the log can show that it is not running.
+WARN_AFTER_MS = 60_000
 
 
 class Streams:
@@ -114,6 +119,8 @@ class Stream:
         #: How long to keep retrying with new tokens after a token is rejected.
         self._denied_ms = denied_ms
         self._denied_at = FOREVER
+        #: When a rejection is logged. None until the first rejection since the stream last started.
+        self._warn_at: float | None = None
         self.call: Call | None = None
         self._unread = 0
         self._unread_bytes = 0
@@ -131,6 +138,7 @@ class Stream:
         self._plan(None)
         params = {**self._params, "from": self.next} if self.next else self._params
         call = Call(self._op, params, lambda ok, error: self._started(call, ok, error), STREAM)
+        call.on_retry = self._rejected
         self.call = call
         self._streams.requests.run(call, FOREVER)
 
@@ -181,6 +189,21 @@ class Stream:
         if self.next > 0:
             self._broken(history_gone("the endpoints now belong to a different cluster"))
 
+    def _rejected(self, error: HoldfastError) -> None:
+        now = self._streams.platform.now()
+        if self._warn_at is None:
+            self._warn_at = now + WARN_AFTER_MS
+        elif now >= self._warn_at:
+            self._warn_at = FOREVER
+            params = self._params
+            subject = params.get("name") or params.get("key") or params.get("prefix") or ""
+            log.warning(
+                "%s of %r has been rejected for a minute, and is still being retried: %s",
+                self._op,
+                subject,
+                error,
+            )
+
     def _started(self, call: Call, ok: Fields | None, error: HoldfastError | None) -> None:
         if self.call is not call or self.is_over:
             return
@@ -190,6 +213,7 @@ class Stream:
             return
         self._streams.started(call.id, self)
         self._denied_at = FOREVER
+        self._warn_at = None
         revision = int((ok or {}).get("revision") or 0)
         # Record the starting revision now, so that a reconnect before the first event misses
         # nothing.
@@ -204,7 +228,7 @@ class Stream:
         if code == "HISTORY_GONE" and self._begins_anew:
             self.next = 0
         elif code == "NOT_AUTHENTICATED" and self._may_be_exchanged():
-            self._streams.link.renew_token(code)
+            pass  # The rejection of the next request renews the token.
         elif error is not None and code not in TRANSIENT and code != "SLOW_READER":
             self.fail(error)
             return

@@ -6,17 +6,19 @@ import java.io.IOException;
 import java.net.UnknownHostException;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLException;
 
 /**
- * One request, which keeps its ID through all attempts, so that a write takes effect at most once.
- * One thread at a time may send it. Any thread may cancel it.
+ * One request, which keeps its ID while an attempt may have been applied, so that a write takes
+ * effect at most once. One thread at a time may send it. Any thread may cancel it.
  */
 final class Call implements AutoCloseable {
   /** How long a node may take to respond before the request moves to the next node. */
@@ -49,6 +51,9 @@ final class Call implements AutoCloseable {
           "TLS_REQUIRED",
           "NOT_FOUND");
 
+  /** Applying these operations twice is harmless. */
+  private static final Set<String> RELEASES = Set.of("lock.release", "lease.revoke");
+
   private final Transport transport;
   private final Route route;
   private final String operation;
@@ -56,10 +61,18 @@ final class Call implements AutoCloseable {
   private final boolean isRead;
   private final boolean isSentOnce;
   private final Transport.Lane lane;
-  private final String path;
   private final Map<String, String> problems = new LinkedHashMap<>();
   private volatile CountDownLatch cancelled = new CountDownLatch(1);
   private volatile HttpConnection connection;
+  private String path;
+  private Supplier<String> header;
+
+  /** The {@code Authorization} header of the last attempt, or null if it had none. */
+  private String authorization;
+
+  /** The header that was valid when the request last got a new ID. */
+  private String renumberedWith = "";
+
   private String knownLease;
   private boolean concernsItem;
   private boolean mayHaveApplied;
@@ -85,7 +98,12 @@ final class Call implements AutoCloseable {
     this.isRead = READ.matcher(operation).matches();
     this.isSentOnce = !isRead && SENT_ONCE.matcher(operation).matches();
     this.lane = isRead || isSentOnce ? null : transport.takeLane();
-    this.path = "/v1/" + operation.replace('.', '/') + (lane == null ? "" : lane.nextQuery());
+    this.path = nextPath();
+    this.header = transport.settings.credentials()::header;
+  }
+
+  private String nextPath() {
+    return "/v1/" + operation.replace('.', '/') + (lane == null ? "" : lane.nextQuery());
   }
 
   /**
@@ -107,6 +125,9 @@ final class Call implements AutoCloseable {
         if (!e.isTemporary()) {
           throw e;
         }
+        if (e.is("NOT_AUTHENTICATED") && lane != null && isTokenValid(untilMs)) {
+          leaveStoredDenial(e);
+        }
         long pauseMs =
             Math.max(backoff(failures, 1000), new Fields(e.details()).number("retryAfterMs"));
         // An attempt that is cut short would replace the real error with an unknown outcome.
@@ -118,6 +139,37 @@ final class Call implements AutoCloseable {
         cancelled.await(pauseMs, MILLISECONDS);
       }
     }
+  }
+
+  /** Asks the cluster whether it accepts the token of the last attempt. */
+  private boolean isTokenValid(long untilMs) throws InterruptedException {
+    try (var check = new Call(transport, route, "auth.status", patienceMs)) {
+      check.header = () -> authorization;
+      check.attempt(Json.write(Map.of()), Math.min(patience(patienceMs), untilMs - Clock.now()));
+      return true;
+    } catch (HoldfastException e) {
+      return false;
+    }
+  }
+
+  /**
+   * Before log format 12, a cluster stores {@code NOT_AUTHENTICATED} like any other response, so a
+   * retry with the same ID would receive it forever. Takes a new ID if that is safe, or else
+   * throws.
+   */
+  private void leaveStoredDenial(HoldfastException denial) {
+    if (mayHaveApplied && !RELEASES.contains(operation)) {
+      throw failure(
+          "OUTCOME_UNKNOWN",
+          "the current token is valid, but the cluster repeats its rejection of an attempt with an"
+              + " earlier token",
+          null);
+    }
+    if (Objects.equals(renumberedWith, authorization)) {
+      throw failure(denial.code(), "the request is rejected although the token is valid", denial);
+    }
+    renumberedWith = authorization;
+    path = nextPath();
   }
 
   /**
@@ -301,7 +353,7 @@ final class Call implements AutoCloseable {
       mayHaveApplied = !isRead;
       mayHaveReachedNode = true;
       sentAtMs = Clock.now();
-      String authorization = transport.settings.credentials().header();
+      authorization = header.get();
       HttpResponse response = used.post(path, authorization, knownLease, body);
       isReusable = response.keepsAlive() && used.isOpen();
       return response;
