@@ -25,7 +25,7 @@ export function addMetrics(app: FastifyInstance, context: ApiContext, metrics: M
   const scrapes = new Scrapes(context, () => metrics.render());
   getOn(app)("/metrics", (request, reply) => {
     const scrape = (): void => {
-      const refused = context.coordinator.refusalOf(callerOf(request).caller ?? null);
+      const refused = context.coordinator.refusalOf(callerOf(request));
       if (refused !== null) {
         sendFailure(context, reply, refused);
         return;

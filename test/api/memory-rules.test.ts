@@ -1,7 +1,7 @@
 /** Who gives way when the memory budget runs out, and how large the budget is. */
 import { expect, test } from "vitest";
 import { ClientMemory } from "../../src/server/client-memory.js";
-import type { Account } from "../../src/transport/memory/account.js";
+import { type Account, CallCharge } from "../../src/transport/memory/account.js";
 import { MemoryBudget } from "../../src/transport/memory/budget.js";
 import { times } from "./hogs.js";
 
@@ -102,4 +102,66 @@ test("the budget shrinks as the state grows, also if the state takes more heap t
   const memory = sizing(60 * MIB);
   memory.measured(200 * MIB, 30 * MIB);
   expect(mib(memory)).toBe(60);
+});
+
+/** Returns a call whose connection has closed. */
+function abandon(account: Account): CallCharge {
+  const call = new CallCharge(account, account.bytes);
+  call.keep();
+  account.close();
+  return call;
+}
+
+test("abandoned calls reject heavy clients first, then quiet clients, then releases", () => {
+  const { budget, holding } = budgetOf(100 * MIB);
+  const [quiet, heavy] = [holding("quiet", 0), holding("heavy", MIB)];
+  const admitted = (): boolean[] => [
+    heavy.admits(KIB),
+    quiet.admits(KIB),
+    quiet.admits(KIB, "lasting"),
+    heavy.admits(KIB, "release"),
+    quiet.admits(KIB, "release"),
+    heavy.admits(KIB, "frame"),
+    heavy.admits(KIB, "keepAlive"),
+  ];
+  const calls: CallCharge[] = [];
+  const rejected = [70, 10, 25, 10].map(mebibytes => {
+    calls.push(abandon(holding("gone", mebibytes * MIB)));
+    return admitted().indexOf(true);
+  });
+  expect(rejected).toEqual([0, 1, 3, 5]);
+  expect(admitted().slice(5)).toEqual([true, true]);
+  heavy.charge(MIB);
+  expect(heavy.isEvicted).toBe(false);
+  for (const call of calls) call.drop();
+  expect(budget.usedBytes).toBe(heavy.bytes);
+});
+
+test("a stream that is closed twice leaves its call counted once", () => {
+  const { budget, holding } = budgetOf(100 * MIB);
+  const stream = holding("a", 0).openPart(true);
+  stream.charge(MIB);
+  abandon(stream);
+  stream.close();
+  expect(budget.usedBytes).toBe(MIB);
+});
+
+test("the abandoned calls of anonymous clients stay in their share until they are dropped", () => {
+  const { budget, holding } = budgetOf(128 * MIB);
+  const accounts = times(2, () => holding("anonymous", 0, true));
+  const calls = accounts.map(account => {
+    account.charge(9 * MIB);
+    return abandon(account);
+  });
+  const [anonymous, known] = [holding("a", 0, true), holding("b", 0)];
+  expect([anonymous.admits(KIB), known.admits(MIB)]).toEqual([false, true]);
+  expect([anonymous.admitsDecoded("normal"), known.admitsDecoded("normal")]).toEqual([false, true]);
+  for (const account of accounts) budget.identified(account);
+  for (const call of calls) call.drop();
+  expect(anonymous.admits(KIB)).toBe(true);
+});
+
+test("without abandoned calls, a request that was admitted runs in a crowded budget", () => {
+  const account = budgetOf(100 * MIB).holding("a", 80 * MIB);
+  expect([account.admits(0), account.admitsDecoded("normal")]).toEqual([false, true]);
 });

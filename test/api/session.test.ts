@@ -120,7 +120,9 @@ describe("requests", () => {
       { id: 8, op: "kv.put", params: { key: "é", value: "é" } },
     ]);
     session.receive([{ id: 9, op: "kv.get", params: { key: "a" } }]);
-    expect(coordinator.calls.map(({ name, params, context }) => [name, params, context])).toEqual([
+    expect(
+      coordinator.calls.map(({ name, params, context }) => [name, params, context]),
+    ).toMatchObject([
       [
         "kv.put",
         { key: "a", value: "\u00ff" },
@@ -139,7 +141,7 @@ describe("requests", () => {
     const { session, coordinator, settle } = makeSession();
     session.receive([{ hello: { v: 1 } }, { id: 1, op: "cluster.status" }]);
     await settle();
-    expect(coordinator.lastCall.context).toEqual({ id: 1 });
+    expect(coordinator.lastCall.context).toEqual({ id: 1, memory: expect.anything() });
   });
 
   test("are answered in one frame per event-loop iteration, in any order", async () => {

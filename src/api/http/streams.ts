@@ -21,7 +21,7 @@ import { StaleStreams } from "../calls/stale-streams.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { Backlog } from "../overload/backlog.js";
-import { callerOf } from "./identity.js";
+import { callContextOf } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { jsonBody } from "./json-body.js";
 import { sourceOf } from "./socket.js";
@@ -146,7 +146,7 @@ class EventStream {
 
   start(): void {
     this.#callId += 1;
-    const context = { ...callerOf(this.#reply.request), id: this.#callId };
+    const context = { ...callContextOf(this.#reply.request), id: this.#callId };
     this.#connection.call(this.#name, this.#params as never, context, outcome => {
       if (this.#isOver) return;
       answering(this.#context, this.#reply, () => this.#answered(outcome as Outcome<StreamName>));

@@ -62,7 +62,7 @@ interface FairCallsOptions {
   /** If absent, every range is assumed to be large, and the cluster has no distance. */
   readonly coordinator?: Pick<
     Coordinator,
-    "keysIn" | "position" | "commitDistanceMs" | "expensiveReads"
+    "keysIn" | "position" | "commitDistanceMs" | "expensiveReads" | "loadingRefusal"
   >;
   readonly limits?: ApiLimits;
 }
@@ -105,6 +105,7 @@ export class FairCalls {
     const own = isRead ? Object.assign({ source }, context) : context;
     if (!isExpensiveWrite && !isBehind) return connection.call(name, params, own, done);
     const deferred = new DeferredCall();
+    context.memory?.keep();
     this.#writes.run({
       source,
       bytes: cost?.bytes ?? 0,
@@ -117,14 +118,21 @@ export class FairCalls {
           over(endingOf(outcome, receipt));
           done(outcome);
         });
+        context.memory?.drop();
         deferred.begun(call);
       },
       reject: () => {
-        const isLeaderless = this.#coordinator?.position().hasLeader === false;
-        done({ ok: false, failure: isLeaderless ? LEADERLESS : OVERLOADED });
+        context.memory?.drop();
+        done({ ok: false, failure: this.#rejection() });
       },
     });
     return deferred;
+  }
+
+  /** The queue stands still without a leader or a state, which is not the client's fault. */
+  #rejection(): Failure {
+    if (this.#coordinator?.position().hasLeader === false) return LEADERLESS;
+    return this.#coordinator?.loadingRefusal?.() ?? OVERLOADED;
   }
 
   /** Records that a client has connected, which suggests that more connections are waiting. */

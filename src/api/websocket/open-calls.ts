@@ -20,6 +20,7 @@ import type {
   Outcome,
 } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
+import { CallCharge } from "../../transport/memory/account.js";
 import { TextError } from "../calls/byte-strings.js";
 import { plainFailure, responsesUnread, wireError } from "../calls/failure.js";
 import { parameterBytes, TOO_MANY_PARAMETERS } from "../calls/measure.js";
@@ -110,7 +111,8 @@ export class OpenCalls {
       return;
     }
     account.charge(bytes);
-    const call = this.#begin(operation, id, client, params, nowMs);
+    const context = this.#callContext(id, client, new CallCharge(account, bytes));
+    const call = this.#begin(operation, id, context, params, nowMs);
     this.#calls.set(id, { call, callClass, bytes });
     this.#counts[callClass]++;
   }
@@ -163,13 +165,12 @@ export class OpenCalls {
   #begin(
     operation: CheckedOperation,
     id: number,
-    client: Client,
+    context: CallContext,
     params: Params,
     nowMs: number,
   ): Call {
     const { name } = operation;
     const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
-    const context = this.#callContext(id, client);
     // The cast is safe, because the parameters were validated against the schema from which their
     // type is derived.
     return this.#context.calls.call(
@@ -201,9 +202,9 @@ export class OpenCalls {
     return operation.check(params);
   }
 
-  #callContext(id: number, client: Client): CallContext {
-    if (client === null) return { id };
-    return { id, request: { client, number: id, low: Math.min(this.#low, id) } };
+  #callContext(id: number, client: Client, memory: CallCharge): CallContext {
+    if (client === null) return { id, memory };
+    return { id, memory, request: { client, number: id, low: Math.min(this.#low, id) } };
   }
 
   #onOutcome(operation: CheckedOperation, id: number, beganMs: number, outcome: Outcome): void {

@@ -10,13 +10,14 @@
 
 import type { ServerMessage } from "holdfast-protocol";
 import type { Cancel } from "../../base/ports.js";
-import type { Connection, Failure } from "../../replica/coordinator/index.js";
+import type { Caller, Connection, Failure } from "../../replica/coordinator/index.js";
 import { ClientSource } from "../../transport/fairness/source.js";
+import { CallCharge } from "../../transport/memory/account.js";
 import { plainFailure, wireError } from "../calls/failure.js";
 import { decodedBytes } from "../calls/measure.js";
 import { proofOf } from "../calls/proof.js";
 import { StaleStreams } from "../calls/stale-streams.js";
-import { noteCaller } from "../overload/memory.js";
+import { CALL_BYTES, noteCaller } from "../overload/memory.js";
 import {
   type Hello,
   isRecord,
@@ -46,6 +47,9 @@ export const CLOSE = {
 /** A connection that sends no hello within this time is closed. */
 const HELLO_WITHIN_MS = 10_000;
 
+/** The heap usage of one lease in a hello. */
+const LEASE_ID_BYTES = 80;
+
 const NOT_SERVING: Failure = {
   code: "UNAVAILABLE",
   message: "this node has no quorum or makes no progress; resume the streams at another node",
@@ -67,6 +71,8 @@ export class FrameSession {
   #early: unknown[] | null = null;
   /** Queues the welcome. Set only while the welcome waits for the response to a keep-alive. */
   #greetNow: (() => void) | null = null;
+  /** True while the messages that waited in vain for a login during a load are handled. */
+  #isOverdue = false;
   #open = true;
   /** The number of features that the client knows. No event may precede the welcome. */
   #announced = Number.POSITIVE_INFINITY;
@@ -169,6 +175,8 @@ export class FrameSession {
 
   #end(): void {
     this.#open = false;
+    // The identification keeps this array.
+    this.#early?.splice(0);
     this.#cancelHelloTimer();
     this.#staleStreams.stop();
     this.#outgoing.end();
@@ -232,7 +240,7 @@ export class FrameSession {
 
   #isOutdated(): boolean {
     const { caller } = this.#connection;
-    return caller !== null && this.#context.coordinator.isOutdated(caller);
+    return caller !== null && !this.#isOverdue && this.#context.coordinator.isOutdated(caller);
   }
 
   /**
@@ -241,11 +249,12 @@ export class FrameSession {
    * the meantime.
    */
   #identify(next: () => void): void {
-    const { certificate, address } = this.#source;
+    const { coordinator } = this.#context;
+    const { certificate, address, account } = this.#source;
     const early: unknown[] = [];
     this.#early = early;
     const proof = proofOf(this.#hello?.token, certificate);
-    this.#context.coordinator.identify(proof, address, caller => {
+    const identified = (caller: Caller): void => {
       if (!this.#open) return;
       this.#connection.caller = caller;
       noteCaller(this.#context, this.#source, caller);
@@ -253,8 +262,14 @@ export class FrameSession {
       this.#early = null;
       this.#source.pause("identity", false);
       next();
+      // Identifying the caller again would hold its writes back until the end of the load.
+      this.#isOverdue = Boolean(coordinator.loadingRefusal?.());
       if (early.length > 0) this.#take(early);
-    });
+      this.#isOverdue = false;
+    };
+    const leases = this.#hello?.leases.length ?? 0;
+    const memory = new CallCharge(account, CALL_BYTES + leases * LEASE_ID_BYTES);
+    coordinator.identify(proof, address, identified, memory);
     if (this.#early !== null) this.#source.pause("identity", true);
   }
 

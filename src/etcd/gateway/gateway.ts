@@ -13,14 +13,15 @@ import { jsonText } from "../../api/calls/json-text.js";
 import { decodedBytes, hasTooManyValues, TOO_MANY_VALUES } from "../../api/calls/measure.js";
 import type { ApiContext } from "../../api/context.js";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
-import { chargeDecoded } from "../../api/http/memory.js";
+import { callChargeOf, chargeDecoded } from "../../api/http/memory.js";
 import { pathOf } from "../../api/http/path.js";
 import { handleRequest } from "../../api/http/socket.js";
-import { NO_MEMORY } from "../../api/overload/memory.js";
+import { CALL_BYTES, NO_MEMORY } from "../../api/overload/memory.js";
 import { Liveness } from "../../api/websocket/liveness.js";
 import { AssertionError } from "../../base/assert.js";
 import { LinkedList } from "../../base/linked-list.js";
 import { limitMemory, QUEUED_BYTES } from "../../transport/internals/ws-receiver.js";
+import { CallCharge } from "../../transport/memory/account.js";
 import type { Method, RequestReader, Services, StreamMethod } from "../grpc/method.js";
 import { RpcError, STATUS } from "../grpc/status.js";
 import { parseAll, parseExactly } from "./exact-json.js";
@@ -103,7 +104,7 @@ export class JsonGateway {
       request.body = undefined;
       if (method.kind === "unary") {
         const message = messageIn(method, body);
-        chargeDecoded(request.raw, 2 * decodedBytes(message));
+        admit(call, request.raw, 2 * decodedBytes(message));
         method
           .handle(message, call)
           .then(response => call.answer(response))
@@ -111,7 +112,7 @@ export class JsonGateway {
         return;
       }
       const messages = messagesIn(method, body);
-      chargeDecoded(request.raw, decodedBytes(messages));
+      admit(call, request.raw, decodedBytes(messages));
       this.#pass(call, method.open(call), messages, 0);
     } catch (error) {
       fail(error);
@@ -147,8 +148,9 @@ export class JsonGateway {
     call.whenOver(() => this.#context.disconnected(call.source));
     const fail = (error: unknown): void => this.#fail(call, error);
     const { account } = call.source;
+    call.memory = new CallCharge(account, CALL_BYTES);
     const { clock, input } = this.#context;
-    const reject = (): void => call.end(new RpcError(STATUS.resourceExhausted, NO_MEMORY.message));
+    const reject = (): void => call.end(noMemory());
     limitMemory({ socket, stream: request.socket, account, clock, reject });
     try {
       const requests = method.open(call);
@@ -188,6 +190,14 @@ export class JsonGateway {
       this.#context.logger.error({ err: error }, "internal error while handling a call");
     call.fail(error);
   }
+}
+
+const noMemory = (): RpcError => new RpcError(STATUS.resourceExhausted, NO_MEMORY.message);
+
+/** Charges a decoded body. Throws if the memory budget has no room for the call. */
+function admit(call: JsonCall, request: IncomingMessage, bytes: number): void {
+  if (!chargeDecoded(request, bytes)) throw noMemory();
+  call.memory = callChargeOf(request);
 }
 
 function rejectGet(path: string, reply: FastifyReply): never {

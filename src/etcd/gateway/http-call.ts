@@ -8,7 +8,7 @@ import type { FastifyReply } from "fastify";
 import type { InFlightRequests } from "../../api/http/in-flight.js";
 import { offHeap } from "../../api/http/off-heap.js";
 import { sourceOf } from "../../api/http/socket.js";
-import type { Caller } from "../../replica/coordinator/index.js";
+import type { Caller, CallMemory } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { PIECE_BYTES } from "../../transport/memory/account.js";
 import {
@@ -64,6 +64,7 @@ export class JsonCall implements RpcStream<unknown> {
   readonly metadata: Readonly<Record<string, string | string[] | undefined>>;
   readonly source: ClientSource;
   caller: Caller | null = null;
+  memory: CallMemory | undefined = undefined;
   readonly #reply: FastifyReply;
   readonly #responses: ResponseType<unknown>;
   readonly #inFlight: InFlightRequests;

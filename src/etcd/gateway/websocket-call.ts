@@ -7,7 +7,7 @@ import { webSocketSource } from "../../api/http/socket.js";
 import { Backlog } from "../../api/overload/backlog.js";
 import type { ClientActivity } from "../../api/websocket/liveness.js";
 import { CLOSE } from "../../api/websocket/session.js";
-import type { Caller } from "../../replica/coordinator/index.js";
+import type { Caller, CallMemory } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import type { ResponseType, RpcStream } from "../grpc/method.js";
 import type { RpcError } from "../grpc/status.js";
@@ -19,6 +19,7 @@ export class JsonSocketCall implements RpcStream<unknown> {
   readonly metadata: Readonly<Record<string, string | string[] | undefined>>;
   readonly source: ClientSource;
   caller: Caller | null = null;
+  memory: CallMemory | undefined = undefined;
   readonly #socket: WebSocket;
   readonly #responses: ResponseType<unknown>;
   readonly #client: ClientActivity;

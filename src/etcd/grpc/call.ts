@@ -1,6 +1,6 @@
 /** A gRPC call on an HTTP/2 stream. It sends the call's responses and final status. */
 import type { Cancel } from "../../base/ports.js";
-import type { Caller } from "../../replica/coordinator/index.js";
+import type { Caller, CallMemory } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { encodeHeaders, type ResponseHeaders } from "../../transport/http2/hpack.js";
 import type { Pings } from "../../transport/http2/pings.js";
@@ -42,6 +42,7 @@ export class Http2Call implements RpcStream<unknown> {
   readonly metadata: RpcCall["metadata"];
   readonly source: ClientSource;
   caller: Caller | null = null;
+  memory: CallMemory | undefined = undefined;
   readonly #stream: Http2Stream;
   readonly #pings: Pings;
   readonly #responses: ResponseType<unknown>;

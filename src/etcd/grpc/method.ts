@@ -2,7 +2,7 @@
  * The interface between services and their transports, gRPC and the JSON gateway. Services depend
  * only on these types.
  */
-import type { Caller } from "../../replica/coordinator/index.js";
+import type { Caller, CallMemory } from "../../replica/coordinator/index.js";
 import type { ClientSource } from "../../transport/fairness/source.js";
 import type { RpcError } from "./status.js";
 
@@ -37,6 +37,8 @@ export interface RpcCall {
   readonly source: ClientSource;
   /** The authenticated caller. It is set before the service receives the call. */
   caller: Caller | null;
+  /** The call's share of the memory budget, which the transport sets. */
+  memory?: CallMemory | undefined;
   /** Whether the call was answered, cancelled, timed out or disconnected. */
   readonly isOver: boolean;
   /**

@@ -9,6 +9,7 @@ import type { Headers } from "../../transport/http2/headers.js";
 import { encodeHeaders } from "../../transport/http2/hpack.js";
 import type { GrpcHandler, Http2Client } from "../../transport/http2/server.js";
 import { DISCARD, type Http2Stream, type StreamReader } from "../../transport/http2/stream.js";
+import { CallCharge } from "../../transport/memory/account.js";
 import type { Purpose } from "../../transport/memory/pool.js";
 import { Http2Call } from "./call.js";
 import { parseTimeout } from "./deadline.js";
@@ -119,17 +120,20 @@ export class GrpcServer {
     const responses = method instanceof RpcError ? NONE : method.response;
     const call = new Http2Call(stream, headers, session, responses);
     const preferred = PREFERRED.get(path);
+    const isLasting = !(method instanceof RpcError) && mayWait(method);
+    const purpose = preferred ?? (isLasting ? "lasting" : "normal");
     const refusal =
       method instanceof RpcError
         ? method
         : (this.#refusal(session, headers) ??
           this.#unread(session, path) ??
-          charged(stream, preferred ?? (mayWait(method) ? "lasting" : "normal")));
+          charged(stream, purpose));
     if (refusal !== null || method instanceof RpcError) {
       call.end(refusal ?? undefined);
       return DISCARD;
     }
     this.#track(session, call, method, headers);
+    if (method.kind === "stream") call.memory = new CallCharge(stream.account, RPC_BYTES);
     const fail = (error: unknown): void => {
       if (error instanceof AssertionError) throw error;
       if (!(error instanceof RpcError)) this.#options.onBug(error, path);
@@ -152,7 +156,9 @@ export class GrpcServer {
         isKeepAlive: preferred === "keepAlive",
         type: method.request,
         service:
-          method.kind === "unary" ? one(method, call, stream, answer, fail) : method.open(call),
+          method.kind === "unary"
+            ? one(method, { call, stream, purpose }, answer, fail)
+            : method.open(call),
         fail,
       });
     } catch (error) {
@@ -240,11 +246,16 @@ function charged({ account }: Http2Stream, purpose: Purpose): RpcError | null {
 /** A placeholder response type for calls to unknown methods, which never send a message. */
 const NONE = { encode: () => Buffer.alloc(0), toJson: () => ({}) };
 
+interface UnaryCall {
+  readonly call: Http2Call;
+  readonly stream: Http2Stream;
+  readonly purpose: Purpose;
+}
+
 /** Creates the request reader for a unary call. */
 function one(
   method: UnaryMethod<unknown, unknown>,
-  call: Http2Call,
-  stream: Http2Stream,
+  { call, stream, purpose }: UnaryCall,
   answer: (response: unknown) => void,
   failed: (error: unknown) => void,
 ): RequestReader<unknown> {
@@ -257,7 +268,10 @@ function one(
         throw new RpcError(STATUS.internal, "too many requests: the method takes only one");
       stream.isExecuting = true;
       // The service keeps the request and the parameters that it converts the request to.
-      account.charge(2 * decodedBytes(request));
+      const bytes = 2 * decodedBytes(request);
+      account.charge(bytes);
+      if (!account.admitsDecoded(purpose)) throw noMemory();
+      call.memory = new CallCharge(account, RPC_BYTES + bytes);
       method.handle(request, call).then(answer).catch(failed);
     },
     end() {

@@ -11,7 +11,7 @@
 import type { FastifyReply } from "fastify";
 import type { ParamsOf, PushedEvent, WatchedChange } from "holdfast-protocol";
 import type { ApiContext } from "../../api/context.js";
-import { callerOf, identify } from "../../api/http/identity.js";
+import { callContextOf, identify } from "../../api/http/identity.js";
 import { sourceOf } from "../../api/http/socket.js";
 import { Backlog } from "../../api/overload/backlog.js";
 import type { Cancel } from "../../base/ports.js";
@@ -105,7 +105,7 @@ export class KeyWait {
     if (span === undefined) return;
     const id = spans.length;
     const params: ParamsOf<"watch.start"> = { ...span, prev: true, ...(from > 0 ? { from } : {}) };
-    const context = { ...callerOf(this.#reply.request), id };
+    const context = { ...callContextOf(this.#reply.request), id };
     this.#connection.call("watch.start", params, context, outcome => {
       if (this.#isOver) return;
       if (!outcome.ok) {

@@ -9,7 +9,6 @@ import type { ApiContext } from "../../api/context.js";
 import { formatNodeId } from "../../base/ids.js";
 import type {
   CallContext,
-  Caller,
   Connection,
   CoordinatorStatus,
   Failure,
@@ -34,14 +33,19 @@ interface Identity {
  */
 const CONNECTIONS = 16;
 
-const contextOf = (caller: Caller | null): CallContext => (caller === null ? {} : { caller });
+type Origin = Pick<RpcCall, "caller" | "memory">;
+
+const contextOf = ({ caller, memory }: Origin): CallContext =>
+  caller === null ? { memory } : { caller, memory };
 
 /**
  * The context of a write that may release a lock. After a timeout, the client may acquire the lock
  * again with the same key, so the node must not keep the write until it can reach a leader.
  */
-const releasing = (call: RpcCall): CallContext =>
-  call.caller === null ? { onlyDuring: call } : { caller: call.caller, onlyDuring: call };
+function releasing(call: RpcCall): CallContext {
+  const { caller, memory } = call;
+  return caller === null ? { memory, onlyDuring: call } : { caller, memory, onlyDuring: call };
+}
 
 /** No client receives this error. It is shared, because thousands of calls may end together. */
 export const ABANDONED = new RpcError(STATUS.cancelled, "context canceled");
@@ -100,23 +104,22 @@ export class Backend {
 
   /**
    * Runs an operation. On failure, rejects with the corresponding etcd error. A read is also
-   * rejected when its call finishes. The memory budget no longer counts such a call, so the call
-   * must not stay in memory while the read waits behind thousands of large responses.
+   * rejected when its call finishes. The memory budget then counts only the request, so the pages
+   * that the service has collected must not stay in memory while the read waits.
    */
   ask<Name extends OperationName>(
     call: RpcCall,
     name: Name,
     params: ParamsOf<Name>,
   ): Promise<ResultOf<Name>> {
-    const { source, caller } = call;
+    const { source } = call;
     const { calls } = this.context;
     const isRead = OPERATION_KINDS[name] === "read";
     if (isRead && call.isOver) return Promise.reject(ABANDONED);
     return new Promise((resolve, reject) => {
       const reads = isRead ? this.#readsOf(call).add(reject) : undefined;
       const done = this.#settling(name, resolve, reject, reads);
-      const context =
-        name === "kv.delete" || name === "kv.txn" ? releasing(call) : contextOf(caller);
+      const context = name === "kv.delete" || name === "kv.txn" ? releasing(call) : contextOf(call);
       calls.call(source, this.#connectionOf(source), name, params, context, done);
     });
   }
@@ -146,25 +149,25 @@ export class Backend {
    * cancel the call by closing that connection.
    */
   askOn<Name extends OperationName>(
-    { caller }: Pick<RpcCall, "caller">,
+    call: Origin,
     connection: Connection,
     name: Name,
     params: ParamsOf<Name>,
   ): Promise<ResultOf<Name>> {
     return new Promise((resolve, reject) => {
-      connection.call(name, params, contextOf(caller), this.#settling(name, resolve, reject));
+      connection.call(name, params, contextOf(call), this.#settling(name, resolve, reject));
     });
   }
 
   /** Like `askOn`, but a failure is returned as it is. */
   outcomeOn<Name extends OperationName>(
-    { caller }: Pick<RpcCall, "caller">,
+    call: Origin,
     connection: Connection,
     name: Name,
     params: ParamsOf<Name>,
   ): Promise<Outcome<Name>> {
     return new Promise(resolve => {
-      connection.call(name, params, contextOf(caller), this.#observing(name, resolve));
+      connection.call(name, params, contextOf(call), this.#observing(name, resolve));
     });
   }
 
@@ -174,7 +177,7 @@ export class Backend {
    */
   cleanUp(call: RpcCall, params: ParamsOf<"kv.delete">, tried: () => void): void {
     const connection = this.#connectionOf(call.source);
-    const context = contextOf(call.caller);
+    const context = contextOf(call);
     const attempt = (): void => {
       connection.call("kv.delete", params, context, outcome => {
         tried();

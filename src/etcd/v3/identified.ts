@@ -6,6 +6,7 @@
 
 import { proofOf } from "../../api/calls/proof.js";
 import { noteCaller } from "../../api/overload/memory.js";
+import type { Caller } from "../../replica/coordinator/index.js";
 import type { Method, RpcCall, Services, StreamMethod } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import { type Admit, deferringOpen } from "./deferred-open.js";
@@ -72,13 +73,14 @@ export function identified(services: Services, { context }: Backend): Services {
       if (service !== HEALTH && coordinator.startingRefusal() !== null)
         return refuse(ERRORS.nothingDone());
       const { address, certificate } = call.source;
-      coordinator.identify(proofOf(tokenIn(call), certificate), address, caller => {
+      const admit = (caller: Caller): void => {
         call.caller = caller;
         noteCaller(context, call.source, caller);
         const refused = OPEN.has(service) ? null : coordinator.refusalOf(caller);
         if (refused === null) next();
         else refuse(errorOf(refused));
-      });
+      };
+      coordinator.identify(proofOf(tokenIn(call), certificate), address, admit, call.memory);
     };
   const known = (method: Method, service: string): Method =>
     method.kind === "unary"

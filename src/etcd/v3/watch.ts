@@ -142,9 +142,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     // If the request has no start revision, the watch starts at this node's current revision,
     // without asking the leader. The changes of that revision itself are then filtered out.
     const params = { from: start > 0 ? start : revision, ...optionsOf(request), ...span };
-    const { caller } = this.#stream;
+    const { caller, memory } = this.#stream;
     const known = caller === null ? {} : { caller };
-    const context = { id: number, splitsEvents: true, ...known };
+    const context = { id: number, splitsEvents: true, memory, ...known };
     this.#inProgress.begin();
     const call = this.#connection.call("watch.start", params, context, outcome => {
       this.#inProgress.end();

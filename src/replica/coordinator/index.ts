@@ -61,10 +61,19 @@ export interface Caller {
 
 /** A client's account in the node's memory budget. */
 export interface ClientAccount {
-  /** True once the client has disconnected or been evicted. The account then covers nothing. */
+  /** True once the client has disconnected or been evicted. */
   readonly isGone: boolean;
   /** Adds to the account, or releases memory if `bytes` is negative. */
   charge(bytes: number): void;
+}
+
+/**
+ * A call's share of the node's memory budget. It stays counted between each `keep` and the matching
+ * `drop`, even if the client disconnects or cancels the call.
+ */
+export interface CallMemory {
+  keep(): void;
+  drop(): void;
 }
 
 /** The client's connection, with its account if the connection is charged to the memory budget. */
@@ -101,11 +110,13 @@ export interface CallContext {
    * cluster has neither a record of this lease nor a stored response to the request.
    */
   readonly knownLease?: string;
+  /** The replica keeps this memory counted for as long as it keeps the call. */
+  readonly memory?: CallMemory | undefined;
   /** The account that is charged for a large result until the result has been delivered. */
   readonly account?: ClientAccount;
   /**
    * The client's request. Once it is over, a write that consists of one command is no longer
-   * submitted to a leader, neither for the first time nor again.
+   * submitted to a leader, neither for the first time nor again, and an expensive read no longer runs.
    */
   readonly onlyDuring?: { readonly isOver: boolean };
   /**
@@ -396,15 +407,23 @@ export interface Coordinator {
   connect(onEvent: ((event: PushedEvent) => void) | null, options?: ConnectOptions): Connection;
   /**
    * Identifies the client at this address. Calls `done` once. The call is synchronous unless
-   * identification must wait for a read barrier or a password check.
+   * identification must wait for a read barrier or a password check. `memory` belongs to the
+   * request that waits meanwhile.
    */
-  identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void;
+  identify(
+    proof: Proof | null,
+    address: string,
+    done: (caller: Caller) => void,
+    memory?: CallMemory,
+  ): void;
   /** Whether the caller must be identified again, because its credentials may now be valid. */
   isOutdated(caller: Caller): boolean;
   /** False while every caller is allowed to do everything. */
   readonly enforcesPermissions: boolean;
   /** Returns the retryable failure for any request while the node has no state, otherwise null. */
   startingRefusal(): Failure | null;
+  /** Returns the failure for an overdue write while the node loads a snapshot without a state. */
+  loadingRefusal?(): Failure | null;
   /**
    * Returns false if this node has not heard the mode from a leader since its start, or has not
    * applied the entry that enabled access control.

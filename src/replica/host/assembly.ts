@@ -58,6 +58,7 @@ import { TrustedClock } from "../kernel/clock/trusted-clock.js";
 import { type Life, ReplicaCore } from "../kernel/core.js";
 import { Gate } from "../kernel/gate/gate.js";
 import { gatedClock, gatedLog, gatedSecrets } from "../kernel/gate/gated-ports.js";
+import { LoadWaits } from "../kernel/gate/load-waits.js";
 import { WaitingRoom } from "../kernel/gate/room.js";
 import { limitsFor, type ReplicaLimits } from "../kernel/limits.js";
 import { EntryBatcher } from "../kernel/proposals/entry-batcher.js";
@@ -183,6 +184,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     ...clocks,
     outbox: new Outbox(scheduler, time),
     gate,
+    loadWaits: new LoadWaits(time, limits),
     formats,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),

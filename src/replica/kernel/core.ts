@@ -55,13 +55,14 @@ import type { Distance } from "./clock/distance.js";
 import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { Gate } from "./gate/gate.js";
+import type { LoadWaits } from "./gate/load-waits.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
 import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
-import { notFinalized, unavailable } from "./results/failure.js";
+import { loading, notFinalized, unavailable } from "./results/failure.js";
 import { failureOf } from "./results/refusals.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 
@@ -87,6 +88,7 @@ class EarlyParts {
   readonly wall!: TrustedClock;
   readonly outbox!: Outbox;
   readonly gate!: Gate;
+  readonly loadWaits!: LoadWaits;
   readonly formats!: EntryFormat;
   readonly proposals!: Proposals;
   readonly reads!: Reads;
@@ -206,6 +208,8 @@ export class ReplicaCore extends LateParts {
     onlyInTerm: Term | null = null,
   ): Failure | null {
     const { proposals, boot, scratch, time } = this;
+    const waitedMs = proposer.call?.proposing() ?? 0;
+    if (waitedMs >= this.limits.proposalTimeoutMs) return loading();
     const newer = newerOption(command, this.machine.entryFormat);
     if (newer !== null) return this.#notYet(newer);
     const { caller = UNKNOWN } = proposer;
@@ -226,7 +230,7 @@ export class ReplicaCore extends LateParts {
     }
     const failure = proposals.admissionFailure(encoded.length);
     if (failure !== null) return failure;
-    proposals.propose(encoded, proposer, repeatable, onlyInTerm, time.nowMs());
+    proposals.propose(encoded, proposer, repeatable, onlyInTerm, time.nowMs(), waitedMs);
     return null;
   }
 

@@ -1,7 +1,7 @@
 /**
  * The memory that one client connection makes the node hold. Code that keeps something for a client
  * asks `admits` first if it can still reject the input, and then calls `charge`. Closing an account
- * releases all of its charges, so a closed connection cannot leak any part of the budget.
+ * releases all of its charges, except for the calls that the node still keeps (see `CallCharge`).
  *
  * An HTTP/2 connection has a part for each stream and each in-process connection. A part is an
  * account too. Its charges count towards the connection, but it can be evicted alone.
@@ -28,7 +28,10 @@ export interface Bank {
   /** Whether the account's large response is exempt. Only one response is exempt at a time. */
   exempts(account: Account): boolean;
   isCrowded(account: Account, bytes: number): boolean;
+  admitsDecoded(account: Account, purpose: Purpose): boolean;
   changed(account: Account, before: number, after: number): void;
+  /** Records a change in the memory of the calls whose accounts have closed. */
+  abandoned(bytes: number, isAnonymous: boolean): void;
 }
 
 /** The kinds of memory that have a limit per connection, in addition to the node's budget. */
@@ -62,6 +65,10 @@ export class Account {
   #mayBeExempt = false;
   /** The share of `responseBytes` that is not charged. */
   #exemptBytes = 0;
+  /** The share of `bytes` that stays counted after the account has closed. */
+  #keptBytes = 0;
+  /** A login may finish after the account has closed, and must not move its abandoned calls. */
+  #closedAsAnonymous = false;
   #owners = 1;
   #isClosed = false;
 
@@ -110,6 +117,21 @@ export class Account {
   admits(bytes: number, purpose: Purpose = "normal"): boolean {
     const { connection } = this;
     return connection.#bank?.admits(connection, bytes, purpose) ?? true;
+  }
+
+  /**
+   * Whether a request may run that was admitted before its size was known, and has been charged
+   * since. Evictions limit such requests too, but an eviction does not free a call that has begun.
+   */
+  admitsDecoded(purpose: Purpose): boolean {
+    const { connection } = this;
+    return connection.#bank?.admitsDecoded(connection, purpose) ?? true;
+  }
+
+  /** Only `CallCharge` calls this method. */
+  keep(bytes: number): void {
+    if (this.#isClosed) this.connection.#bank?.abandoned(bytes, this.#closedAsAnonymous);
+    else this.#keptBytes += bytes;
   }
 
   /** Whether the node would be short of memory for this client after `bytes` more. */
@@ -184,11 +206,13 @@ export class Account {
 
   close(): void {
     this.#owners -= 1;
-    if (this.#owners > 0) return;
+    if (this.#owners > 0 || this.#isClosed) return;
     this.chargeAs("requestBytes", -this.requestBytes);
     this.chargeAs("responseBytes", -this.responseBytes);
     this.charge(-this.bytes);
     this.#isClosed = true;
+    this.#closedAsAnonymous = this.connection.isAnonymous;
+    this.keep(this.#keptBytes);
   }
 
   /** Updates whether this part may be evicted alone. */
@@ -210,6 +234,28 @@ export class Account {
     return largestOf(this.#parts ?? [], part =>
       part === excluded || !part.#sharesLimits ? 0 : counted(part[kind]),
     );
+  }
+}
+
+/**
+ * The part of an account's charges that belongs to one call. If the account closes between `keep`
+ * and the matching `drop`, the budget goes on counting that part as abandoned.
+ */
+export class CallCharge {
+  readonly #account: Account;
+  readonly #bytes: number;
+
+  constructor(account: Account, bytes: number) {
+    this.#account = account;
+    this.#bytes = bytes;
+  }
+
+  keep(): void {
+    this.#account.keep(this.#bytes);
+  }
+
+  drop(): void {
+    this.#account.keep(-this.#bytes);
   }
 }
 

@@ -38,7 +38,7 @@ export interface MemoryUsage {
   readonly sizeBytes: number;
   readonly anonymousSizeBytes: number;
   /** The used bytes by kind. The kinds do not overlap. */
-  readonly used: Readonly<Record<"connections" | "requests" | "anonymous", number>>;
+  readonly used: Readonly<Record<"connections" | "requests" | "anonymous" | "abandoned", number>>;
   readonly refusals: Readonly<Record<Refusal, number>>;
 }
 
@@ -59,17 +59,18 @@ export class MemoryBudget implements Bank {
   }
 
   get usedBytes(): number {
-    return this.#connectionBytes + this.#all.bytes;
+    return this.#connectionBytes + this.#all.bytes + this.#all.abandonedBytes;
   }
 
   usage(): MemoryUsage {
     this.#resize();
     const anonymous = this.#anonymous.bytes;
     const requests = this.#all.bytes - anonymous;
+    const abandoned = this.#all.abandonedBytes;
     return {
       sizeBytes: this.#sizeBytes,
       anonymousSizeBytes: this.#anonymous.limitBytes,
-      used: { connections: this.#connectionBytes, requests, anonymous },
+      used: { connections: this.#connectionBytes, requests, anonymous, abandoned },
       refusals: { ...this.#refusals },
     };
   }
@@ -124,6 +125,19 @@ export class MemoryBudget implements Bank {
     // A frame cannot be rejected without closing its connection.
     if (!isAdmitted) this.#refused(purpose === "frame" ? "eviction" : "request", account.address);
     return isAdmitted;
+  }
+
+  admitsDecoded(account: Account, purpose: Purpose): boolean {
+    const isAdmitted =
+      this.#all.admitsDecoded(account, purpose) &&
+      (!account.isAnonymous || this.#anonymous.admitsDecoded(account, purpose));
+    if (!isAdmitted) this.#refused("request", account.address);
+    return isAdmitted;
+  }
+
+  abandoned(bytes: number, isAnonymous: boolean): void {
+    this.#all.abandonedBytes += bytes;
+    if (isAnonymous) this.#anonymous.abandonedBytes += bytes;
   }
 
   exempts(account: Account): boolean {

@@ -5,6 +5,9 @@
  *
  * Addresses are compared first, so a client gains nothing by opening more connections. Within an
  * address, the connections are compared, so the clients behind a proxy are still told apart.
+ *
+ * Abandoned calls, whose clients have left, make the pool reject new requests. They never cause an
+ * eviction, which would not free them, and never displace a keep-alive or a frame.
  */
 
 /** Above this share of the limit, the new input of the heaviest clients is rejected. */
@@ -61,7 +64,9 @@ const bytesOf = ({ bytes }: { readonly bytes: number }): number => bytes;
 
 export class Pool<Member extends Holder> {
   limitBytes = Number.POSITIVE_INFINITY;
+  /** The memory of the open connections. */
   bytes = 0;
+  abandonedBytes = 0;
   readonly #quietBytes: number;
   readonly #addresses = new Map<string, Address<Member>>();
   #heavyBytes = 0;
@@ -78,7 +83,7 @@ export class Pool<Member extends Holder> {
   }
 
   isCrowded(moreBytes: number): boolean {
-    return this.bytes + moreBytes > CROWDED * this.limitBytes;
+    return this.bytes + this.abandonedBytes + moreBytes > CROWDED * this.limitBytes;
   }
 
   /** Records that the memory of `member` has changed from `before` to `after` bytes. */
@@ -92,6 +97,9 @@ export class Pool<Member extends Holder> {
   admits(member: Member, bytes: number, purpose: Purpose): boolean {
     if (!this.isCrowded(bytes)) return true;
     const { limitBytes } = this;
+    const totalBytes = this.bytes + this.abandonedBytes;
+    if (purpose === "release" && totalBytes > OVERDRAFT * limitBytes) return false;
+    if ((purpose === "normal" || purpose === "lasting") && totalBytes > limitBytes) return false;
     const isQuiet = this.#heavy(member.bytes + bytes) === 0;
     if (purpose === "keepAlive" || (purpose === "release" && isQuiet))
       return this.bytes + bytes <= OVERDRAFT * limitBytes;
@@ -101,6 +109,11 @@ export class Pool<Member extends Holder> {
       return true;
     if (purpose === "lasting" && !isQuiet && keptBytes > SETTLED * limitBytes) return false;
     return !this.#holdsMost(member, bytes);
+  }
+
+  /** Evictions alone keep the pool within its limit while abandoned calls fit into the rest. */
+  admitsDecoded(member: Member, purpose: Purpose): boolean {
+    return this.abandonedBytes <= (1 - FULL) * this.limitBytes || this.admits(member, 0, purpose);
   }
 
   /** Returns the connection that must free memory, or null if there is enough room. */

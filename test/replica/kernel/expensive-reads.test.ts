@@ -334,22 +334,3 @@ test("a write reports the time of its own command, even if its condition failed"
     ["NO_SUCH_LEASE", 1],
   ]);
 });
-
-test.each(["the barrier", "an earlier write"])(
-  "large transactions that wait for %s are limited after their clients have left",
-  cause => {
-    const s = new Cluster(3, { maxPendingProposalBytes: 250_000 });
-    const compare = [{ key: "k", target: "value", op: "=", value: "x".repeat(100_000) }] as const;
-    const send = (client = s.client(2)) => client.call("kv.txn", { compare: [...compare] });
-    s.logs.isolate(s.log(2));
-    for (const gone of [s.client(2), s.client(2)]) {
-      if (cause !== "the barrier") gone.call("kv.put", { key: "k", value: "" });
-      send(gone);
-      gone.connection.close(false);
-    }
-    expect(s.code(send())).toBe("OVERLOADED");
-    s.logs.rejoin(s.log(2));
-    s.loop.advance(11_000);
-    s.results(send(), send());
-  },
-);

@@ -176,7 +176,7 @@ export class ModeCheck {
   }
 
   tick(): void {
-    // The requests of a client that has gone no longer count towards the memory budget.
+    // The memory budget never rejects keep-alives, so abandoned ones must not pile up.
     for (const [id, { task }] of this.#waiting)
       if (task.account?.isGone === true) this.#take(id)?.fail(MAY_BE_ENFORCED);
     if (this.#isExpected && this.#hasHeard) {

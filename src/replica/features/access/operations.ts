@@ -32,7 +32,7 @@ import type { Opened } from "./sessions.js";
 
 type AnyCall = Pick<
   PendingCall<"user.add">,
-  "core" | "connection" | "caller" | "fail" | "refuse"
+  "core" | "connection" | "caller" | "fail" | "proposing" | "refuse"
 > & { readonly operation: OperationName };
 
 /**
@@ -47,6 +47,7 @@ function change(
   done: (result: AccessChangedResult) => void,
 ): void {
   const proposer: Proposer = {
+    call,
     connection: call.connection,
     caller: call.caller,
     applied: (result: CommandResult) => {
@@ -102,6 +103,7 @@ const withPassword =
       change(call, { kind, user, password: hash }, kind === "user.password", result =>
         call.succeed({ changed: result.changed } as ResultOf<Name>),
       );
+    call.limitLoadWait();
     if (password === undefined) propose("");
     else call.core.secrets.hashPassword(password, propose);
   };

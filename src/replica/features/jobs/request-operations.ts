@@ -89,6 +89,7 @@ const request: Handler<"job.request"> = (call, params) => {
   const propose = (): void => {
     const { command, more } = requestCommand(core, params);
     const proposer: Proposer = {
+      call,
       caller,
       failed: failure => call.fail(failure),
       applied(result) {
@@ -105,6 +106,7 @@ const request: Handler<"job.request"> = (call, params) => {
     const refused = core.propose(command, identity, proposer);
     if (refused !== null) call.fail(refused);
   };
+  call.limitLoadWait();
   linearizable(call, propose, params.slot === undefined);
 };
 

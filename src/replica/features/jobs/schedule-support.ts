@@ -43,6 +43,7 @@ export function whenSupported(
     return;
   }
   const { core } = call;
+  call.limitLoadWait();
   const release = holdLaterWrites(call.connection, command.job);
   // Like any write, the call ignores a cancellation. It may repeat a call that has taken effect.
   const finish = (failure: Failure | null): void => {

@@ -28,7 +28,7 @@ import { inLog, needing, type Operations } from "../../kernel/calls/operation.js
 import { pageFor } from "../../kernel/calls/visibility.js";
 import { clockDoubt } from "../../kernel/clock/doubt.js";
 import { seeingList } from "../../kernel/permissions/operation-permissions.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { given } from "../../kernel/results/given.js";
 import { restoredText } from "../../kernel/results/refusals.js";
 import { endReason, grantedOf } from "../../kernel/results/views.js";
@@ -51,6 +51,10 @@ class Claim implements Proposer {
 
   get connection(): ClientConnection {
     return this.#call.connection;
+  }
+
+  get call(): ProposingCall {
+    return this.#call;
   }
 
   get caller(): Caller {
@@ -129,8 +133,12 @@ class Claim implements Proposer {
  */
 export const claim: Handler<"slot.claim"> = (call, params) => {
   const request = new Claim(call, params);
-  if (call.core.reads.hasCaughtUp) request.start();
-  else linearizable(call, () => request.start());
+  if (call.core.reads.hasCaughtUp) {
+    request.start();
+    return;
+  }
+  call.limitLoadWait();
+  linearizable(call, () => request.start());
 };
 
 export const finish = writing<"slot.finish">(

@@ -41,6 +41,7 @@ export function inLogInOrder<Name extends JobWrite>(run: Handler<Name>): Operati
       run(call, params);
       return;
     }
+    call.limitLoadWait();
     // Like any write, the call ignores a cancellation. It may repeat a call that has taken effect.
     waiting.push(() => {
       if (call.connection.closed) call.fail(CANCELLED);

@@ -69,21 +69,7 @@ export const txn: Handler<"kv.txn"> = (call, params) => {
   const { idempotencyKey } = call.context;
   if (!readsOnly(params) || idempotencyKey !== undefined) throughLog(call, params);
   else if (params.consistency === "serializable") read(call, params);
-  else readAfterWrites(call, params);
-};
-
-/** The earlier writes may be waiting for a leader, so a large request needs room here too. */
-const readAfterWrites: Handler<"kv.txn"> = (call, params) => {
-  const { largeBytes, core, connection } = call;
-  const failure = largeBytes > 0 ? core.reads.room.enter(largeBytes) : null;
-  if (failure !== null) {
-    call.fail(failure);
-    return;
-  }
-  connection.afterWrites(() => {
-    if (largeBytes > 0) core.reads.room.leave(largeBytes);
-    read(call, params);
-  });
+  else call.connection.afterWrites(() => read(call, params));
 };
 
 const read = reading<"kv.txn">((call, params) => {

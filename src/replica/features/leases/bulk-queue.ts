@@ -90,7 +90,7 @@ export class BulkQueue<Request extends BulkRequest> {
     return taken;
   }
 
-  /** Drops the requests of the clients that have gone, which are no longer charged to anyone. */
+  /** Drops the requests of the clients that have gone, which would fill the memory budget. */
   dropAbandoned(): void {
     for (const [account, { requests }] of this.#clients)
       if (account?.isGone) for (const request of requests) this.#drop(request);

@@ -36,8 +36,8 @@ export function withKnownLease<Name extends OperationName>(
   }
   // This node may not have applied the lease's grant yet.
   linearizable(call, () => {
-    if (call.connection.closed) return;
-    if (isKnown(call, lease)) run();
+    if (call.connection.closed) call.drop();
+    else if (isKnown(call, lease)) run();
     else call.fail(unknownLease(lease));
   });
 }

@@ -28,7 +28,7 @@ import { inLog, needing, type Operations } from "../../kernel/calls/operation.js
 import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { admin, eachLease, leasesOf } from "../../kernel/permissions/operation-permissions.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { overloaded, unavailable } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
 import { restoredLeaseText } from "../../kernel/results/refusals.js";
@@ -47,6 +47,10 @@ class LeaseGrant implements Proposer {
     this.#call = call;
     this.#params = params;
     this.#arrivedMs = call.core.time.nowMs();
+  }
+
+  get call(): ProposingCall {
+    return this.#call;
   }
 
   get caller(): Caller {

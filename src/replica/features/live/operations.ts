@@ -65,6 +65,7 @@ class Live implements ConnectionResource {
 
   connectionClosed(): void {
     this.#call.core.longPolls.leave(this);
+    this.#call.drop();
   }
 
   tick(nowMs: number): void {

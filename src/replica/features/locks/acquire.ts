@@ -55,7 +55,7 @@ import type { Caller, Failure } from "../../coordinator/index.js";
 import { unexpectedResult } from "../../kernel/calls/call.js";
 import type { ConnectionResource } from "../../kernel/calls/connection-resources.js";
 import { seenBy } from "../../kernel/calls/visibility.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { outcomeUnknown } from "../../kernel/results/failure.js";
 import { holderOf } from "../../kernel/results/views.js";
 import { waitFailure } from "../waits/wait-failure.js";
@@ -103,6 +103,10 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     const { waitMs = 0, pollMs } = params;
     this.#waitUntilMs = waitMs < 0 ? FOREVER : startedMs + waitMs;
     this.#pollAtMs = pollMs === undefined ? FOREVER : startedMs + pollMs;
+  }
+
+  get call(): ProposingCall {
+    return this.#call;
   }
 
   get caller(): Caller {
@@ -257,7 +261,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     switch (phase.at) {
       case "granted":
       case "answered":
-        this.#phase = DONE;
+        this.#done();
         this.#delivery.sendYields();
         if (abandon && this.isOnlyCopy) this.#call.core.waits.release(phase.grant.key);
         break;
@@ -299,7 +303,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     const isLeft = connection.closed && cancel === null;
     if (isLeft && connection.takesEvents) {
       // The request stays queued until its private lease or its client's lease ends.
-      this.#phase = DONE;
+      this.#done();
       return;
     }
     this.#phase = { at: "queued", key, lease };
@@ -323,7 +327,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
       if (phase.cancel === null || why === "disconnected") this.#phase = { ...phase, cancel: why };
     } else if (phase.at === "queued" || phase.at === "cancelling") {
       if (why === "disconnected") {
-        this.#phase = DONE;
+        this.#done();
         waits.discard(phase.key, this);
       } else if (phase.at === "queued") {
         this.#phase = { ...phase, at: "cancelling", why };
@@ -334,7 +338,7 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
 
   /** Finishes this call but leaves its request in the queue. */
   #leaveQueued(key: string): void {
-    this.#phase = DONE;
+    this.#done();
     this.#call.core.waits.leave(key, this);
   }
 
@@ -381,8 +385,14 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
     this.#call.refuse(refusal);
   }
 
-  finish(): void {
+  /** A call on a closed connection gets no response, which would otherwise free its memory. */
+  #done(): void {
     this.#phase = DONE;
+    if (this.#call.connection.closed) this.#call.drop();
+  }
+
+  finish(): void {
+    this.#done();
     this.#call.onCancel = null;
     this.#call.connection.leave(this);
     this.#delivery.sendYields();

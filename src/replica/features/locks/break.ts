@@ -21,7 +21,7 @@ import {
 } from "../../kernel/calls/call.js";
 import type { ConnectionResource } from "../../kernel/calls/connection-resources.js";
 import { identityOf } from "../../kernel/calls/identity.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { overloaded } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
 import { endReason } from "../../kernel/results/views.js";
@@ -65,6 +65,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     this.#call.onCancel = () => {
       this.#cancelled = true;
     };
+    this.#call.limitLoadWait();
     linearizable(this.#call, () => this.#measure(grant));
   }
 
@@ -98,6 +99,10 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     if (refused !== null) this.#call.fail(refused);
   }
 
+  get call(): ProposingCall {
+    return this.#call;
+  }
+
   get caller(): Caller {
     return this.#call.caller;
   }
@@ -116,7 +121,9 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
       });
     } else if (this.#cancelled) {
       this.#waitNoMore(result.pending.endsMs);
-    } else if (!connection.closed) {
+    } else if (connection.closed) {
+      this.#call.drop();
+    } else {
       const { key, endsMs } = result.pending;
       this.#key = key;
       connection.join(this);
@@ -158,6 +165,7 @@ class Break implements Proposer, GrantEndWaiter, ConnectionResource, Rechecked {
     const { core } = this.#call;
     core.rechecks.delete(this);
     if (this.#key !== null) core.grantEnds.leave(this.#key, this);
+    this.#call.drop();
   }
 }
 

@@ -31,7 +31,16 @@ import { adopt, mayBeGivenBack } from "./adoption.js";
 /** `lock.acquire` and `election.campaign` have the same results, so they share this type. */
 export type AcquireCall = Pick<
   PendingCall<"lock.acquire">,
-  "core" | "connection" | "caller" | "context" | "denied" | "fail" | "refuse" | "succeed"
+  | "core"
+  | "connection"
+  | "caller"
+  | "context"
+  | "denied"
+  | "drop"
+  | "proposing"
+  | "fail"
+  | "refuse"
+  | "succeed"
 > & { readonly operation: OperationName; onCancel: (() => void) | null };
 
 /** The owner of the call's phase. */

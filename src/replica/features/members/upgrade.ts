@@ -117,7 +117,8 @@ export const upgradeStatus: Handler<"cluster.releases"> = call =>
     }),
   );
 
-export const finalizeUpgrade: Handler<"cluster.finalize"> = call =>
+export const finalizeUpgrade: Handler<"cluster.finalize"> = call => {
+  call.limitLoadWait();
   linearizable(call, () => {
     const { formats } = call.core;
     // The leader opens exactly this node's newest format, whichever release the leader runs.
@@ -127,10 +128,11 @@ export const finalizeUpgrade: Handler<"cluster.finalize"> = call =>
     else
       askReleases(call.core, members => {
         const failure = notUpgraded(members, formats.newest);
-        if (failure === null) askLeader(call);
-        else call.fail(failure);
+        if (failure !== null) call.fail(failure);
+        else if (call.begin()) askLeader(call);
       });
   });
+};
 
 function succeed(call: Finalizing, wasPending: boolean): void {
   const format = call.core.formats.applied;

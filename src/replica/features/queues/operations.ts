@@ -39,7 +39,7 @@ import { withSurvey } from "../../kernel/calls/with-survey.js";
 import { clockDoubt } from "../../kernel/clock/doubt.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { seeing, seeingList } from "../../kernel/permissions/operation-permissions.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { overloaded, unavailable } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
 import { saidBy } from "../../kernel/results/views.js";
@@ -107,6 +107,10 @@ class Extension implements Proposer, LeaseWaiter {
     this.#call = call;
     this.#arrivedMs = call.core.time.nowMs();
     this.#timing = new DeadlineTiming(call, this.#arrivedMs);
+  }
+
+  get call(): ProposingCall {
+    return this.#call;
   }
 
   get caller(): Caller {

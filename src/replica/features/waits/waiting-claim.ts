@@ -45,7 +45,7 @@ import type { ClientConnection } from "../../kernel/calls/connection.js";
 import type { ConnectionResource } from "../../kernel/calls/connection-resources.js";
 import { identityOf } from "../../kernel/calls/identity.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
-import type { Proposer } from "../../kernel/proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../../kernel/proposals/proposal.js";
 import { withTimeLeft } from "../leases/operations.js";
 import { DeadlineTiming } from "./deadline-timing.js";
 import type { ItemWaiter, ItemWaits } from "./item-waits.js";
@@ -152,6 +152,10 @@ export class WaitingClaim<Name extends ClaimOperation>
     return this.#call.connection;
   }
 
+  get call(): ProposingCall {
+    return this.#call;
+  }
+
   get caller(): Caller {
     return this.#call.caller;
   }
@@ -222,7 +226,7 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.#isAbandoned = abandon && !this.#hasIdentity;
     if (phase === "waiting") this.#source.waits.leave(this);
     if (phase === "answered") this.#giveBackIfAbandoned();
-    if (phase !== "claiming") this.#phase = "done";
+    if (phase !== "claiming") this.#finish();
   }
 
   get lease(): string {
@@ -348,6 +352,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   #answer(work: ClaimedWork<Name>, remainingMs: number): void {
     const { connection } = this.#call;
     if (connection.closed) {
+      this.#finish();
       this.#giveBackIfAbandoned();
       return;
     }
@@ -368,5 +373,6 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.#phase = "done";
     this.#call.onCancel = null;
     this.#call.connection.leave(this);
+    if (this.#call.connection.closed) this.#call.drop();
   }
 }

@@ -9,7 +9,7 @@ import type { WatchStream } from "./watch-stream.js";
 /** Both kinds of streams have the same response. */
 type StreamCall = Pick<
   PendingCall<"watch.start">,
-  "core" | "connection" | "caller" | "denied" | "fail" | "succeed" | "onCancel"
+  "core" | "connection" | "caller" | "denied" | "drop" | "fail" | "succeed" | "onCancel"
 >;
 
 /** Returns a failure if no more streams can be accepted, and otherwise null. */
@@ -37,12 +37,10 @@ export function startStream(
     cancelled = true;
   };
   const begin = (): void => {
-    if (call.connection.closed) return;
-    if (cancelled) {
+    if (call.connection.closed) call.drop();
+    else if (cancelled)
       call.fail({ code: "CANCELLED", message: "the stream was cancelled before it began" });
-      return;
-    }
-    begun(call, from, make);
+    else begun(call, from, make);
   };
   if (from > 0 && from <= call.core.machine.revision) begin();
   else linearizable(call, begin);

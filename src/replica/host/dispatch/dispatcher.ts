@@ -40,7 +40,10 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
     return;
   }
   const decide = (): void => {
-    if (call.connection.closed) return;
+    if (call.connection.closed) {
+      call.drop();
+      return;
+    }
     const still = denialOfCall(call);
     if (still === null) run();
     else call.fail(still);
@@ -101,18 +104,22 @@ function passGate(call: PendingCall<"lease.keepalive">, isModeCurrent = true): b
   return true;
 }
 
-function waitAtGate<Name extends OperationName>(call: PendingCall<Name>, room: WaitingRoom): void {
-  const { held } = call.connection;
-  const bytes = bytesOfParams(call.params) + held.unchargedBytes;
-  const failure = room.enter(bytes);
-  if (failure !== null) {
-    call.fail(failure);
-    return;
-  }
-  held.call(() => {
-    room.leave(bytes);
-    start(call);
+function waitAtGate<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+  next = (): void => start(call),
+): void {
+  const { connection, params } = call;
+  const withdraw = connection.held.call(room, bytesOfParams(params), () => {
+    call.leaveGate = null;
+    next();
   });
+  if (typeof withdraw !== "function") call.fail(withdraw);
+  else
+    call.leaveGate = () => {
+      withdraw();
+      connection.continueClosing();
+    };
 }
 
 /**
@@ -134,6 +141,7 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
     return;
   }
   const run = (): void => {
+    if (!call.begin()) return;
     restoreMark(core.machine, operation, params as object);
     OPERATIONS[operation].run(call, params);
   };
@@ -147,6 +155,14 @@ function enter<Name extends OperationName>(call: PendingCall<Name>, room: Waitin
   else if (!(isKeepAlive(call) && passGate(call))) waitAtGate(call, room);
 }
 
+function enterUnlessOver<Name extends OperationName>(
+  call: PendingCall<Name>,
+  room: WaitingRoom,
+): void {
+  if (call.connection.hasLeft) call.drop();
+  else if (!call.answered) enter(call, room);
+}
+
 function enterWithCurrentMode<Name extends OperationName>(
   call: PendingCall<Name>,
   room: WaitingRoom,
@@ -154,9 +170,12 @@ function enterWithCurrentMode<Name extends OperationName>(
   const { modeCheck, gate } = call.core;
   // If the leader does not answer, the wait would last as long as the gate is closed.
   if (gate.holdsClients && isKeepAlive(call) && passGate(call, false)) return;
-  const run = (): void => {
-    if (!call.connection.hasLeft) enter(call, room);
-  };
+  // The check would keep a write in memory until the end of the load, even after it has failed.
+  if (gate.isReloading && !isKeepAlive(call)) {
+    waitAtGate(call, room, () => enterWithCurrentMode(call, room));
+    return;
+  }
+  const run = (): void => enterUnlessOver(call, room);
   modeCheck.confirm({ run, fail: failure => call.fail(failure), account: call.context.account });
 }
 
@@ -167,7 +186,7 @@ function enterAfterStartup<Name extends OperationName>(
   call.onCancel = () => call.fail({ code: "CANCELLED", message: "the call was cancelled" });
   call.core.modeCheck.afterStartup(() => {
     call.onCancel = null;
-    if (!call.answered && !call.connection.hasLeft) enter(call, room);
+    enterUnlessOver(call, room);
   });
 }
 
@@ -177,10 +196,11 @@ function asExpensive<Name extends OperationName>(call: PendingCall<Name>): Expen
   if (source === undefined) return null;
   // `job.request` is a write, so a disconnect drops it only while it is queued, not at its barrier.
   const onlyReads = operation !== "job.request";
+  const hasLeft = (): boolean =>
+    connection.hasLeft || source.account?.isGone === true || context.onlyDuring?.isOver === true;
   return {
     source,
-    isAbandoned: () =>
-      call.answered || (onlyReads && (connection.hasLeft || source.account?.isGone === true)),
+    isAbandoned: () => call.answered || (onlyReads && hasLeft()),
     workingBytes: () => workingBytes(core.machine, operation, params),
     reservedBytes: 0,
   };
@@ -199,6 +219,7 @@ export const dispatcher = (core: ReplicaCore, room = new WaitingRoom(core.limits
     else if (needsCurrentMode(call)) enterWithCurrentMode(call, room);
     else if (revealsOwnState(call) && !core.modeCheck.isStartupOver) enterAfterStartup(call, room);
     else enter(call, room);
+    if (!call.hasBegun) call.limitLoadWait();
     return call;
   },
   leaseStatuses: (leases, done) => reportLeaseStatus(core, leases, done),

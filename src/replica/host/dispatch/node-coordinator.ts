@@ -4,6 +4,7 @@ import type { PushedEvent } from "holdfast-protocol";
 import { budgetsOf, SINCE } from "../../../state/index.js";
 import type {
   Caller,
+  CallMemory,
   Connection,
   ConnectOptions,
   Coordinator,
@@ -29,10 +30,11 @@ import { ClientConnection, type Dispatcher } from "../../kernel/calls/connection
 import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCaller } from "../../kernel/permissions/authorize.js";
 import { UNKNOWN } from "../../kernel/permissions/caller.js";
-import { starting } from "../../kernel/results/failure.js";
+import { loading, starting } from "../../kernel/results/failure.js";
 import { copyKeyspace } from "../snapshots/keyspace-copy.js";
 import { CopyState } from "../snapshots/state-copy.js";
 import { dispatcher } from "./dispatcher.js";
+import { identify } from "./identify.js";
 import { RequestNumbers } from "./request-numbers.js";
 
 export class NodeCoordinator implements Coordinator {
@@ -73,8 +75,13 @@ export class NodeCoordinator implements Coordinator {
     return new ClientConnection(this.#core, this.#dispatcher, onEvent, onClose, numbers);
   }
 
-  identify(proof: Proof | null, address: string, done: (caller: Caller) => void): void {
-    this.#core.identification.identify(proof, address, done);
+  identify(
+    proof: Proof | null,
+    address: string,
+    done: (caller: Caller) => void,
+    memory?: CallMemory,
+  ): void {
+    identify(this.#core, { proof, address, memory }, done);
   }
 
   isOutdated(caller: Caller): boolean {
@@ -97,6 +104,10 @@ export class NodeCoordinator implements Coordinator {
 
   startingRefusal(): Failure | null {
     return this.#core.starting ? starting() : null;
+  }
+
+  loadingRefusal(): Failure | null {
+    return this.#core.gate.isReloading ? loading() : null;
   }
 
   knowsAccessMode(): boolean {

@@ -1,7 +1,8 @@
 /**
  * The state that the leader's snapshot replaces. The node keeps using that state while both states
  * fit in the heap. Otherwise it discards the old state, and closes the gate until the new state is
- * loaded. As during a large command, only keep-alives are served in the meantime.
+ * loaded. As during a large command, only keep-alives are served in the meantime, but writes keep
+ * their time limit (`kernel/gate/load-waits.ts`).
  *
  * Discarding loses nothing. The snapshot is already durable and has replaced the log, so the node
  * could not continue from the old state in any case.
@@ -38,13 +39,16 @@ export class OldState {
   replaced(): void {
     if (this.#holdings === null) return;
     this.#note("loaded the leader's snapshot; calls are served again");
-    this.#core.gate.open();
+    const { proposals, loadWaits, gate, time } = this.#core;
+    proposals.tick(time.nowMs());
+    loadWaits.ended();
+    gate.open();
   }
 
   #discard(): void {
-    const { machine, copies, gate, fingerprints, watches, reads } = this.#core;
+    const { machine, copies, gate, fingerprints, watches, reads, loadWaits } = this.#core;
     this.#note(
-      "dropped the old state to make room for the leader's snapshot; calls wait until it is loaded",
+      "dropped the old state to make room for the leader's snapshot; reads wait until it is loaded, and writes time out",
     );
     this.#holdings = this.holdings();
     // These parts refer to the old state's data until they start again.
@@ -52,6 +56,7 @@ export class OldState {
     watches.restored();
     reads.failLong(stateReplaced());
     gate.closeForReload();
+    loadWaits.began();
     machine.discard();
     // V8 would otherwise let the heap grow to its limit before it frees the old state.
     copies.collect();

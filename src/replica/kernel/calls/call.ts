@@ -1,6 +1,9 @@
 /**
  * Represents one call from its start to its result. The result is delivered through the outbox at
  * most once. Calls that can be cancelled (waits, streams) set `onCancel`.
+ *
+ * A call counts towards the memory budget until its result is delivered, even if its client has
+ * left. Code that lets go of a call without a result must therefore call `drop`.
  */
 import {
   isLongListing,
@@ -9,29 +12,35 @@ import {
   type OperationName,
   type ParamsOf,
   type ResultOf,
+  readsOnly,
+  type TxnBranches,
 } from "holdfast-protocol";
+import type { Cancel } from "../../../base/ports.js";
 import type { Command, CommandResult, Refusal } from "../../../state/index.js";
 import type { Call, CallContext, Caller, Failure, Outcome } from "../../coordinator/index.js";
 import type { ReplicaCore } from "../core.js";
-import { bytesOfParams } from "../gate/room.js";
 import { denialOfCall, failureFor } from "../permissions/authorize.js";
 import { UNKNOWN } from "../permissions/caller.js";
 import type { PermissionCheck } from "../permissions/operation-permissions.js";
-import type { Proposer } from "../proposals/proposal.js";
+import type { Proposer, ProposingCall } from "../proposals/proposal.js";
 import type { ExpensiveCall } from "../reads/expensive-reads.js";
 import type { ReadTask } from "../reads/reads.js";
 import { encodingMs } from "../results/encoding-time.js";
-import { cancelled, isFailure, stateReplaced } from "../results/failure.js";
+import { cancelled, isFailure, loading, stateReplaced } from "../results/failure.js";
 import type { CallRequest, ClientConnection } from "./connection.js";
 import { identityOf } from "./identity.js";
 import type { OutboxItem, Recipient } from "./outbox.js";
 
 /** A response that takes less time than this to encode counts as small. */
 const SMALL_MS = 0.05;
-/** Smaller requests are limited by their number. */
-const LARGE_BYTES = 16 * 1024;
 
-export class PendingCall<Name extends OperationName> implements Call, OutboxItem {
+/** A read or a keep-alive does no harm if it runs late. */
+const mayOutlastLoad = (operation: OperationName, params: object): boolean =>
+  OPERATION_KINDS[operation] !== "write" ||
+  operation === "lease.keepalive" ||
+  (operation === "kv.txn" && readsOnly(params as TxnBranches));
+
+export class PendingCall<Name extends OperationName> implements Call, OutboxItem, ProposingCall {
   readonly core: ReplicaCore;
   readonly connection: ClientConnection;
   readonly operation: Name;
@@ -43,7 +52,16 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   #done: ((outcome: Outcome<Name>) => void) | null;
   #outcome: Outcome<Name> | null = null;
   #chargedBytes = 0;
-  #isCancelling = false;
+  #isCounted = true;
+  /** The value of `LoadWaits.loadMs` at the call's arrival, or null once it has proposed a command. */
+  #arrivedLoadMs: number | null;
+  #stopLoadLimit: Cancel | null = null;
+  /** The cancellation that waits at the gate. */
+  #cancellation: (() => void) | null = null;
+  /** Removes the call from the gate. It is set only while the call waits there. */
+  leaveGate: Cancel | null = null;
+  /** True once the call has been passed to its handler. */
+  hasBegun = false;
   onCancel: (() => void) | null = null;
   recipient: Recipient | undefined = undefined;
   laterMs = 0;
@@ -65,16 +83,53 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     this.context = context;
     this.caller = context.caller ?? connection.caller ?? UNKNOWN;
     this.#done = done;
+    this.#arrivedLoadMs = core.loadWaits.loadMs;
+    context.memory?.keep();
   }
 
   get answered(): boolean {
     return this.#outcome !== null;
   }
 
-  /** See `ReadTask.largeBytes`. A plain read has no values, so it is not measured. */
-  get largeBytes(): number {
-    const bytes = OPERATION_KINDS[this.operation] === "write" ? bytesOfParams(this.params) : 0;
-    return bytes > LARGE_BYTES ? bytes : 0;
+  /**
+   * Makes a write fail on time if a load delays it before it has begun or proposed a command. A
+   * handler that waits before it proposes must call this method again.
+   */
+  limitLoadWait(): void {
+    const sinceMs = this.#arrivedLoadMs;
+    if (sinceMs === null || this.answered || this.#stopLoadLimit !== null) return;
+    if (mayOutlastLoad(this.operation, this.params)) return;
+    this.#stopLoadLimit = this.core.loadWaits.add(sinceMs, () => {
+      if (this.#cancellation !== null) this.core.gate.withdraw(this.#cancellation);
+      this.leaveGate?.();
+      this.fail(loading());
+    });
+  }
+
+  /** Lifts the limit of `limitLoadWait`. Returns false if the call has failed and must not run. */
+  begin(): boolean {
+    this.#endLoadLimit();
+    this.hasBegun = true;
+    return !this.answered;
+  }
+
+  proposing(): number {
+    this.#endLoadLimit();
+    const sinceMs = this.#arrivedLoadMs;
+    this.#arrivedLoadMs = null;
+    return sinceMs === null ? 0 : this.core.loadWaits.loadMs - sinceMs;
+  }
+
+  #endLoadLimit(): void {
+    this.#stopLoadLimit?.();
+    this.#stopLoadLimit = null;
+  }
+
+  /** Stops counting the call, because the node no longer keeps it. Further calls do nothing. */
+  drop(): void {
+    this.#endLoadLimit();
+    if (this.#isCounted) this.context.memory?.drop();
+    this.#isCounted = false;
   }
 
   /** A read is checked against the permissions that were in force when it ran. */
@@ -124,6 +179,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   }
 
   deliver(): void {
+    this.drop();
     if (this.#chargedBytes > 0) this.charge(-this.#chargedBytes);
     if (this.expensive !== null) this.core.reads.expensive.release(this.expensive);
     this.connection.finished(this.operation);
@@ -134,12 +190,12 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
 
   cancel(): void {
     // A cancellation that waits at the gate keeps the call in memory, even a rejected call.
-    if (this.#isCancelling || (this.answered && this.onCancel === null)) return;
-    this.#isCancelling = true;
-    this.core.gate.admit(() => {
-      this.#isCancelling = false;
+    if (this.#cancellation !== null || (this.answered && this.onCancel === null)) return;
+    this.#cancellation = () => {
+      this.#cancellation = null;
       this.onCancel?.();
-    });
+    };
+    this.core.gate.admit(this.#cancellation);
   }
 }
 
@@ -175,6 +231,10 @@ class Write<Name extends OperationName> implements Proposer {
 
   get caller(): Caller {
     return this.#call.caller;
+  }
+
+  get call(): ProposingCall {
+    return this.#call;
   }
 
   get isAbandoned(): boolean {
@@ -226,12 +286,11 @@ export function writing<Name extends OperationName>(
 }
 
 type Fallible = Pick<PendingCall<"kv.get">, "core" | "fail"> &
-  Partial<Pick<PendingCall<"kv.get">, "postpones" | "expensive" | "largeBytes">>;
+  Partial<Pick<PendingCall<"kv.get">, "postpones" | "expensive">>;
 
 class Read implements ReadTask {
   readonly isLong: boolean;
   readonly expensive: ExpensiveCall | null;
-  readonly largeBytes: number;
   readonly #call: Fallible;
   readonly #read: () => void;
 
@@ -240,7 +299,6 @@ class Read implements ReadTask {
     this.#read = read;
     this.isLong = isLong;
     this.expensive = call.expensive ?? null;
-    this.largeBytes = call.largeBytes ?? 0;
   }
 
   run(): void {

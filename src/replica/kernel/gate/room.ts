@@ -1,7 +1,4 @@
-/**
- * Limits the input that waits at the gate. The limits of a connection are not enough, because its
- * writes keep waiting after the connection has closed.
- */
+/** Limits the input that waits at the gate, which all runs when the gate opens. */
 
 import type { Failure } from "../../coordinator/index.js";
 import type { ReplicaLimits } from "../limits.js";

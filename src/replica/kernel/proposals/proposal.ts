@@ -18,6 +18,13 @@ export const STAGE = {
 } as const;
 type Stage = (typeof STAGE)[keyof typeof STAGE];
 
+/** A client's call that proposes a command. Neither method reads the state. */
+export interface ProposingCall {
+  /** Returns how long a load has delayed the call, or 0 for each command after its first. */
+  proposing(): number;
+  fail(failure: Failure): void;
+}
+
 /**
  * Receives the outcome of a proposal. Exactly one of the two methods is called, exactly once. The
  * call happens while entries are applied or during a tick.
@@ -32,6 +39,11 @@ export interface Proposer {
   readonly connection?: Listener | null;
   /** True if the command must not be submitted any more, because its caller has given up. */
   readonly isAbandoned?: boolean;
+  /**
+   * The call that fails if the command fails. If the command times out while the node has no state,
+   * the call fails directly, and `failed` is called after the load.
+   */
+  readonly call?: ProposingCall;
   applied(result: CommandResult): void;
   /** The failure's code indicates whether the command is certain to have had no effect. */
   failed(failure: Failure): void;
@@ -47,7 +59,10 @@ export class Proposal {
   readonly repeatable: boolean;
   /** If set, only this node may append the command, as the leader of this term. */
   readonly onlyInTerm: number | null;
+  /** The command is not submitted after this time. */
   readonly deadlineMs: number;
+  /** How much longer a submitted command may wait for its result, because a load delayed it. */
+  graceMs = 0;
   bytes: Uint8Array;
   stage: Stage = STAGE.waiting;
   /**

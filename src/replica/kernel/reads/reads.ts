@@ -25,7 +25,6 @@ import type { ReplicatedLog } from "../../../log/port/index.js";
 import type { Failure } from "../../coordinator/index.js";
 import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
 import type { NodeTime } from "../clock/time.js";
-import { WaitingRoom } from "../gate/room.js";
 import type { ReplicaLimits } from "../limits.js";
 import { overloaded, shuttingDown, tooSlow, unavailable } from "../results/failure.js";
 import { Deadlines, type Timed } from "./deadlines.js";
@@ -50,8 +49,6 @@ export interface ReadTask {
   /** True if the read may take a millisecond or more. */
   readonly isLong?: boolean;
   readonly expensive?: ExpensiveCall | null;
-  /** The size of the call's parameters if they are large, and otherwise 0. */
-  readonly largeBytes?: number;
   /** Called once this node has applied every entry that was committed before the request. */
   run(): void;
   fail(failure: Failure): void;
@@ -103,11 +100,6 @@ export class Reads {
   readonly #quick = new Ring<PendingRead>();
   readonly #long = new Ring<PendingRead>();
   readonly expensive: ExpensiveReads;
-  /**
-   * Limits the large requests that wait for a leader. The memory budget is not enough, because a
-   * request keeps waiting after its client has disconnected.
-   */
-  readonly room: WaitingRoom;
   /** The two kinds of long reads alternate in beginning a slice, so that neither can starve. */
   #isExpensiveFirst = false;
   /** The number of unanswered long reads, and the average duration of recent long reads. */
@@ -152,7 +144,6 @@ export class Reads {
     this.#awaitsJump = awaitsJump;
     this.#quickBudget = time.budget("quickReads", () => scheduler.schedule());
     this.#longBudget = time.budget("longReads");
-    this.room = new WaitingRoom(limits);
     this.expensive = new ExpensiveReads(limits, () => scheduler.schedule());
   }
 
@@ -304,7 +295,6 @@ export class Reads {
     const task = read.take();
     if (task === null) return null;
     this.#pending--;
-    if (task.largeBytes) this.room.leave(task.largeBytes);
     if (read.isLong) this.#longPending--;
     if (read.isStep) this.#steps--;
     return task;
@@ -312,9 +302,7 @@ export class Reads {
 
   #admit(task: ReadTask): PendingRead | null {
     const read = new PendingRead(task, this.#time.nowMs() + this.#limits.readTimeoutMs);
-    const failure =
-      this.#admissionFailure(read.isLong) ??
-      (task.largeBytes ? this.room.enter(task.largeBytes) : null);
+    const failure = this.#admissionFailure(read.isLong);
     if (failure !== null) {
       task.fail(failure);
       return null;

@@ -76,6 +76,12 @@ export const starting = (): Failure => ({
   details: { isStarting: true },
 });
 
+export const loading = (): Failure => ({
+  code: "UNAVAILABLE",
+  message:
+    "the request waited too long while this node loaded the leader's snapshot; nothing was done, so retry on another node",
+});
+
 export const shuttingDown = (): Failure => ({
   code: "SHUTTING_DOWN",
   message: "this node is stopping; nothing was done, so try another node",

@@ -1,0 +1,313 @@
+/** While a node has no state, a write keeps its time limit and is never executed afterwards. */
+import { describe, expect, test } from "vitest";
+import { FieldCodec } from "../../../src/api/calls/byte-strings.js";
+import { checkedOperations } from "../../../src/api/calls/validation.js";
+import { API_LIMITS } from "../../../src/api/limits.js";
+import { FairCalls } from "../../../src/api/overload/calls.js";
+import { FrameSession } from "../../../src/api/websocket/session.js";
+import type { Outcome } from "../../../src/replica/coordinator/index.js";
+import type { ReplicaLimits } from "../../../src/replica/index.js";
+import type { ReplicaCore } from "../../../src/replica/kernel/core.js";
+import { nodeBytes } from "../../../src/server/ports/index.js";
+import { Cluster } from "../cluster.js";
+import { CountedMemory } from "../counted-memory.js";
+
+const HEAP_BYTES = 256 * 1024 * 1024;
+const LIMIT_MS = 5_000;
+const LONG_LOAD_MS = 20_000;
+const PUT = { key: "k", value: "old" };
+
+/** Node 2 lags behind a snapshot. `begin` makes it drop its state, and `end` finishes the load. */
+function lagging(limits: Partial<ReplicaLimits> = {}) {
+  const s = new Cluster(3, { heapBytes: HEAP_BYTES, ...limits });
+  const [client, other] = [s.client(2), s.client(1)];
+  s.loop.runUntil(() => s.code(other.call("user.add", { user: "ana" })) === "ok", 5_000);
+  const { lease } = s.result(client.call("lease.grant", { ttlMs: 600_000 }));
+  s.result(other.call("queue.push", { name: "q", value: "item" }));
+  const { key } = s.result(other.call("lock.acquire", { name: "held", lease })) as { key: string };
+  s.loop.advance(100);
+  s.log(2).lagging = true;
+  s.result(other.call("kv.put", { key: "missed", value: "" }));
+  s.log(1).host.snapshotWanted();
+  s.loop.runUntil(() => s.log(1).snapshots[0]?.done === true, 1_000);
+  s.live[1] = { bytes: 0.8 * HEAP_BYTES, collections: 1 };
+  const core = s.replicas[1]!.internals as ReplicaCore;
+  const { host } = s.log(2);
+  const restore = host.restore.bind(host);
+  let resume = (): void => {};
+  host.restore = (source, done) => {
+    const read: typeof source.read = take =>
+      source.read(slice => {
+        if (slice === null) resume = () => take(null);
+        else take(slice);
+      });
+    restore({ ...source, read }, done);
+  };
+  const committed = s.commandsCommitted().flat().length;
+  /** The fake log has no ticks of its own. */
+  const pass = (ms: number): void => {
+    for (let left = ms; left > 0; left -= 100) {
+      s.loop.advance(100);
+      host.turnEnded();
+    }
+  };
+  return {
+    s,
+    core,
+    client,
+    lease,
+    key,
+    pass,
+    coordinator: s.replicas[1]!.coordinator,
+    begin(): void {
+      s.log(2).jump(s.log(1));
+      s.loop.advance(1);
+      expect(core.gate.isReloading).toBe(true);
+    },
+    end(): void {
+      resume();
+      s.loop.advance(1);
+      expect(core.gate.isReloading).toBe(false);
+    },
+    /** The clients' commands that have been committed since the node fell behind. */
+    executed(): string[] {
+      pass(1_000);
+      const kinds = s.commandsCommitted().flat().slice(committed);
+      return kinds.filter(kind => !kind.startsWith("system."));
+    },
+  };
+}
+
+type World = ReturnType<typeof lagging>;
+
+const codeOf = ({ outcome }: { readonly outcome: Outcome | null }): string | null =>
+  outcome === null ? null : outcome.ok ? "ok" : outcome.failure.code;
+
+/** One write for each kind of proposer. */
+const writes = ({ client, lease }: World) => [
+  client.call("kv.put", PUT),
+  client.call("kv.put", PUT, { request: { client: "00112233445566aa", number: 1, low: 1 } }),
+  client.call("lease.grant", { ttlMs: 60_000 }),
+  client.call("lock.acquire", { name: "l", lease, waitMs: -1 }),
+  client.call("lock.break", { name: "held", token: 1, force: true }),
+  client.call("queue.claim", { name: "q", lease, waitMs: -1 }),
+  client.call("queue.extend", { name: "q", token: 1 }),
+  client.call("slot.claim", { job: "j", slot: 1, lease }),
+  client.call("role.add", { role: "r" }),
+];
+
+/** Checks that the calls fail at the time limit, and that nothing is executed after the load. */
+function failOnTime(world: World, calls: readonly { outcome: Outcome | null }[]): void {
+  world.pass(LIMIT_MS - 200);
+  expect(calls.map(codeOf)).toEqual(calls.map(() => null));
+  world.pass(400);
+  expect(calls.map(codeOf)).toEqual(calls.map(() => "UNAVAILABLE"));
+  world.pass(LONG_LOAD_MS);
+  world.end();
+  expect(world.executed()).toEqual([]);
+}
+
+describe("during a long load, writes fail on time and are not executed", () => {
+  test("if they arrive during the load", () => {
+    const world = lagging();
+    world.begin();
+    world.pass(LONG_LOAD_MS);
+    failOnTime(world, [...writes(world), world.client.call("cluster.transfer", {})]);
+  });
+
+  test("if they were waiting for a leader", () => {
+    const world = lagging();
+    const { term, leader } = world.s.log(2).leadership();
+    world.s.log(2).see({ term, leader: null, serving: false });
+    // A claim of a slot would otherwise wait for a read barrier first.
+    world.core.reads.hasCaughtUp = true;
+    const calls = writes(world);
+    world.begin();
+    world.s.log(2).see({ term, leader, serving: false });
+    failOnTime(world, calls);
+  });
+
+  test("if they were waiting for a read barrier", () => {
+    const world = lagging();
+    const { client, s, key } = world;
+    const { lease } = s.result(s.client(1).call("lease.grant", { ttlMs: 600_000 }));
+    const calls = [
+      client.call("kv.put", PUT, { knownLease: lease }),
+      client.call("lock.break", { key }),
+      client.call("job.request", { job: "j", slot: 1 }),
+      client.call("job.define", { job: "j", cron: "0 0 L * *" }),
+      client.call("job.pause", { job: "j" }),
+      client.call("slot.claim", { job: "j", slot: 1, lease }),
+    ];
+    world.begin();
+    world.pass(LIMIT_MS + 200);
+    expect(calls.map(codeOf)).toEqual(calls.map(() => "UNAVAILABLE"));
+    world.end();
+    expect(world.executed()).toEqual(["lease.grant"]);
+  });
+
+  test("if they were waiting for a login", () => {
+    const world = lagging();
+    const { s, coordinator } = world;
+    world.begin();
+    const messages: object[] = [];
+    const session = new FrameSession(
+      {
+        coordinator,
+        operations: checkedOperations(),
+        codec: new FieldCodec(nodeBytes, "json"),
+        clock: s.loop,
+        calls: new FairCalls({ clock: s.loop, coordinator }),
+        endOfTurn: s.loop,
+        limits: API_LIMITS,
+        observe: () => {},
+        nextRequestId: () => "r",
+      },
+      { send: sent => void messages.push(...sent), bufferedBytes: () => 0, close: () => {} },
+    );
+    session.receive([{ hello: { v: 1, token: "unknown" } }, { id: 1, op: "kv.put", params: PUT }]);
+    world.pass(2 * LIMIT_MS + 400);
+    expect(messages.at(-1)).toMatchObject({ id: 1, error: { code: "UNAVAILABLE" } });
+    world.end();
+    expect(world.executed()).toEqual([]);
+  });
+
+  test("if they were queued behind large writes", () => {
+    const world = lagging();
+    const { s, coordinator, client } = world;
+    const calls = new FairCalls({ clock: s.loop, coordinator });
+    const [source, memory] = [{ address: "a", connection: {} }, new CountedMemory()];
+    const params = { key: "k", value: "v".repeat(100_000) };
+    const codes: (string | null)[] = [];
+    world.begin();
+    for (let sent = 0; sent < 5; sent++)
+      calls.call(source, client.connection, "kv.put", params, { memory }, outcome => {
+        codes.push(codeOf({ outcome }));
+      });
+    expect(memory.kept).toBe(5);
+    world.pass(API_LIMITS.maxQueuedWriteMs + LIMIT_MS);
+    expect([codes, memory.kept]).toEqual([Array(5).fill("UNAVAILABLE"), 0]);
+    world.end();
+    expect(world.executed()).toEqual([]);
+  });
+});
+
+test("a write that becomes overdue just before the end of the load is not executed", () => {
+  const world = lagging();
+  world.begin();
+  const calls = [world.client.call("kv.put", PUT), world.client.call("cluster.transfer", {})];
+  world.s.loop.advance(LIMIT_MS);
+  world.end();
+  expect([world.executed(), calls.map(codeOf)]).toEqual([[], ["UNAVAILABLE", "UNAVAILABLE"]]);
+});
+
+test("a forwarded write has an unknown outcome on time, and its claim stops waiting", () => {
+  const world = lagging();
+  const { s, client, lease } = world;
+  const request = { client: "00112233445566aa", number: 1, low: 1 };
+  const calls = [
+    client.call("kv.put", PUT),
+    client.call("queue.claim", { name: "empty", lease, waitMs: -1 }, { request }),
+  ];
+  s.loop.advance(1);
+  world.begin();
+  world.pass(LIMIT_MS + 200);
+  expect(calls.map(codeOf)).toEqual(["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
+  world.end();
+  s.result(s.client(1).call("queue.push", { name: "empty", value: "item" }));
+  expect(world.executed()).toEqual(["kv.put", "queue.claim", "queue.push"]);
+});
+
+test("after a short load, a connection's writes run in order, even if they commit slowly", () => {
+  const world = lagging();
+  const { s, client } = world;
+  world.begin();
+  const calls = ["1", "2", "3"].map(value => client.call("kv.put", { key: "k", value }));
+  world.pass(LIMIT_MS - 500);
+  s.logs.autoCommit = false;
+  world.end();
+  world.pass(LIMIT_MS - 500);
+  s.logs.autoCommit = true;
+  s.logs.commit();
+  s.results(...calls);
+  expect(s.result(client.call("kv.get", { key: "k" }))).toMatchObject({ value: "3", version: 3 });
+});
+
+test("the time of a short load counts towards a write's wait for a leader", () => {
+  const world = lagging();
+  const { term, leader } = world.s.log(2).leadership();
+  world.begin();
+  const put = world.client.call("kv.put", PUT);
+  world.pass(LIMIT_MS - 1_000);
+  world.s.log(2).see({ term, leader: null, serving: false });
+  world.end();
+  world.pass(1_200);
+  world.s.log(2).see({ term, leader, serving: false });
+  expect([codeOf(put), world.executed()]).toEqual(["UNAVAILABLE", []]);
+});
+
+test("reads, and claims that were already waiting, outlast a long load", () => {
+  const world = lagging();
+  const { s, client, lease } = world;
+  s.log(2).lagging = false;
+  const claim = client.call("queue.claim", { name: "empty", lease, waitMs: -1 });
+  world.pass(100);
+  world.begin();
+  const reads = [
+    client.call("kv.get", { key: "missed" }),
+    client.call("kv.txn", { success: [{ range: { key: "missed" } }] }),
+  ];
+  world.pass(LONG_LOAD_MS);
+  world.end();
+  s.result(s.client(1).call("queue.push", { name: "empty", value: "item" }));
+  expect([...reads, claim].map(call => s.code(call))).toEqual(["ok", "ok", "ok"]);
+});
+
+test("a keep-alive that must wait for the state outlasts a long load", () => {
+  const world = lagging();
+  const { lease } = world.s.result(world.s.client(1).call("lease.grant", { ttlMs: 600_000 }));
+  world.begin();
+  const keepAlive = world.client.call("lease.keepalive", { lease });
+  world.pass(LONG_LOAD_MS);
+  world.end();
+  expect(world.s.code(keepAlive)).toBe("ok");
+});
+
+test("an overdue write of a client that has left leaves nothing at the gate", () => {
+  const world = lagging();
+  const { s, core, lease } = world;
+  world.begin();
+  const { connections } = core.serving;
+  const [client, memory] = [s.client(2), new CountedMemory()];
+  client.connection.attachLeases([lease]);
+  client.call("kv.put", PUT, { memory }).call.cancel();
+  client.call("cluster.transfer", {}, { memory });
+  client.connection.close(false);
+  expect(memory.kept).toBe(2);
+  world.pass(LIMIT_MS + 200);
+  expect([memory.kept, core.serving.connections]).toEqual([0, connections]);
+  const open = core.gate.open.bind(core.gate);
+  const held: boolean[] = [];
+  core.gate.open = () => {
+    open();
+    held.push(core.gate.holdsClients);
+  };
+  world.end();
+  expect(held).toEqual([false]);
+});
+
+test("a connection's leases keep their room at the gate for as long as it has a call there", () => {
+  const world = lagging({ maxPendingProposalBytes: 35_000 });
+  const { s, lease } = world;
+  const largePut = () => s.client(2).call("kv.put", { key: "k", value: "v".repeat(20_000) });
+  world.begin();
+  const clients = [s.client(2), s.client(2)] as const;
+  for (const client of clients) {
+    client.connection.attachLeases(new Array<string>(250).fill(lease));
+    client.call("kv.put", PUT);
+  }
+  clients[0].call("kv.get", { key: "k" });
+  world.pass(LIMIT_MS + 200);
+  clients[1].call("kv.get", { key: "k" });
+  expect(s.code(largePut())).toBe("OVERLOADED");
+});
