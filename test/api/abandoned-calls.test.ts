@@ -23,12 +23,12 @@ afterEach(async () => {
 });
 
 /** A node whose calls never time out, and whose read barriers can be held back. */
-async function start(budgetBytes: number) {
+async function start(memoryBytes: () => number) {
   const log = logInMemory({ clock: nodeClock, endOfTurn: nodeEndOfTurn });
   const clock = { ...nodeClock, monotonicMs: () => 0 };
   const replica = startReplica({ clock, endOfTurn: nodeEndOfTurn, log });
   const { coordinator } = replica;
-  const node = await startNode({ coordinator, memoryBytes: () => budgetBytes });
+  const node = await startNode({ coordinator, memoryBytes });
   cleanUps.push(
     () => new Promise<void>(resolve => replica.stop(resolve)),
     () => node.stop(),
@@ -101,7 +101,7 @@ const REQUESTS: Readonly<Record<string, () => Buffer>> = {
 };
 
 test.each(Object.entries(REQUESTS))("a call over %s stays counted", async (_name, bytes) => {
-  const { hold, connect, barriers, abandoned } = await start(16 * MIB);
+  const { hold, connect, barriers, abandoned } = await start(() => 16 * MIB);
   const release = hold("flush");
   const { socket } = connect(bytes());
   await barriers().toBeGreaterThan(0);
@@ -112,7 +112,7 @@ test.each(Object.entries(REQUESTS))("a call over %s stays counted", async (_name
 });
 
 test("cancelled gRPC transactions that await their turn are limited, and never run", async () => {
-  const { node, reads, hold, connect, abandoned, refusals } = await start(8 * MIB);
+  const { node, reads, hold, connect, abandoned, refusals } = await start(() => 8 * MIB);
   const release = hold("flushLong");
   const { socket } = connect(http2());
   const handled = async (): Promise<number> => reads.expensive.size + (await refusals("request"));
@@ -138,7 +138,7 @@ test.each([
   ["/v1/kv/txn", { key: "k", target: "version", op: "=", to: 0 }, 503],
   ["/v3/kv/txn", { key: "aw==" }, 429],
 ])("a body for %s that grows beyond the budget is rejected", async (path, compare, status) => {
-  const { node, hold, connect, barriers, abandoned } = await start(2 * MIB);
+  const { node, hold, connect, barriers, abandoned } = await start(() => 2 * MIB);
   hold("flush");
   const calls = times(85, at => ({ id: at + 1, op: "kv.txn", params: txn(VALUE) }));
   const { socket } = connect(session(...calls.map(call => [call])));
@@ -150,8 +150,32 @@ test.each([
   expect([answer.status, answer.text]).toEqual([status, expect.stringContaining("memory budget")]);
 });
 
+test("a holder renews and releases, and probes pass, while abandoned calls fill the budget", async () => {
+  const budget = { bytes: 8 * MIB };
+  const { node, hold, connect, barriers, abandoned } = await start(() => budget.bytes);
+  const call = (path: string, params: object) =>
+    node.ask("POST", `/v1/${path}`, { body: JSON.stringify(params) });
+  const { key, lease } = (await call("lock/acquire", { name: "l", ttlMs: 60_000 })).json;
+  hold("flush");
+  const calls = times(120, at => [{ id: at + 1, op: "kv.txn", params: txn(VALUE) }]);
+  const { socket } = connect(session(...calls));
+  await barriers().toBe(calls.length);
+  socket.resetAndDestroy();
+  await abandoned().toBeGreaterThan(2 * MIB);
+  budget.bytes = 2 * MIB;
+  // A scrape makes the budget read its size again.
+  await node.ask("GET", "/metrics");
+  const answers = [
+    await call("kv/put", { key: "k", value: "v" }),
+    await node.ask("GET", "/livez"),
+    await call("lease/keepalive", { lease }),
+    await call("lock/release", { key }),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([503, 200, 200, 200]);
+});
+
 test("a burst of 75 MB of small transactions succeeds if the budget has room", async () => {
-  const { node, hold, barriers } = await start(256 * MIB);
+  const { node, hold, barriers } = await start(() => 256 * MIB);
   const release = hold("flush");
   const socket = await Socket.hello(node.url);
   cleanUps.push(() => socket.cut());

@@ -137,6 +137,15 @@ test("abandoned calls reject heavy clients first, then quiet clients, then relea
   expect(budget.usedBytes).toBe(heavy.bytes);
 });
 
+test("beside abandoned calls, even the smaller heavy clients leave room for quiet clients", () => {
+  const { holding } = budgetOf(100 * MIB);
+  const [quiet, smaller] = [holding("a", 0), holding("b", MIB), holding("c", 9 * MIB)];
+  abandon(holding("gone", 70 * MIB));
+  expect(smaller.admits(KIB)).toBe(true);
+  abandon(holding("gone", 10 * MIB));
+  expect([smaller.admits(KIB), quiet.admits(KIB)]).toEqual([false, true]);
+});
+
 test("a stream that is closed twice leaves its call counted once", () => {
   const { budget, holding } = budgetOf(100 * MIB);
   const stream = holding("a", 0).openPart(true);

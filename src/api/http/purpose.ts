@@ -7,6 +7,8 @@ import { isKeepAlivePath } from "./socket.js";
 
 const PURPOSES: ReadonlyMap<string, Purpose> = new Map([
   ...OPERATION_NAMES.map(name => [operationPath(name), purposeOf(name)] as const),
+  // A failed probe would restart the node, or take it away from the holders that use it.
+  ...["/livez", "/readyz", "/health"].map(path => [path, "keepAlive"] as const),
   ["/v3/kv/deleterange", purposeOf("kv.delete")],
   ["/v3/lease/revoke", purposeOf("lease.revoke")],
   ["/v3/kv/lease/revoke", purposeOf("lease.revoke")],

@@ -97,10 +97,8 @@ export class Pool<Member extends Holder> {
   admits(member: Member, bytes: number, purpose: Purpose): boolean {
     if (!this.isCrowded(bytes)) return true;
     const { limitBytes } = this;
-    const totalBytes = this.bytes + this.abandonedBytes;
-    if (purpose === "release" && totalBytes > OVERDRAFT * limitBytes) return false;
-    if ((purpose === "normal" || purpose === "lasting") && totalBytes > limitBytes) return false;
     const isQuiet = this.#heavy(member.bytes + bytes) === 0;
+    if (this.#lacksRoomBesideAbandoned(purpose, isQuiet)) return false;
     if (purpose === "keepAlive" || (purpose === "release" && isQuiet))
       return this.bytes + bytes <= OVERDRAFT * limitBytes;
     if (this.bytes > limitBytes || this.quietBytes + bytes > FULL * limitBytes) return false;
@@ -111,9 +109,20 @@ export class Pool<Member extends Holder> {
     return !this.#holdsMost(member, bytes);
   }
 
-  /** Evictions alone keep the pool within its limit while abandoned calls fit into the rest. */
   admitsDecoded(member: Member, purpose: Purpose): boolean {
-    return this.abandonedBytes <= (1 - FULL) * this.limitBytes || this.admits(member, 0, purpose);
+    return !this.#hasManyAbandoned || this.admits(member, 0, purpose);
+  }
+
+  /** While this is false, evictions alone keep the pool within its limit. */
+  get #hasManyAbandoned(): boolean {
+    return this.abandonedBytes > (1 - FULL) * this.limitBytes;
+  }
+
+  /** Each kind of request leaves room for the next: heavy clients, quiet clients, and releases. */
+  #lacksRoomBesideAbandoned(purpose: Purpose, isQuiet: boolean): boolean {
+    if (!this.#hasManyAbandoned || purpose === "keepAlive" || purpose === "frame") return false;
+    const share = purpose === "release" ? OVERDRAFT : isQuiet ? 1 : FULL;
+    return this.bytes + this.abandonedBytes > share * this.limitBytes;
   }
 
   /** Returns the connection that must free memory, or null if there is enough room. */
