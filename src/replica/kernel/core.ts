@@ -62,7 +62,7 @@ import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
-import { loading, notFinalized, unavailable } from "./results/failure.js";
+import { notFinalized, unavailable } from "./results/failure.js";
 import { failureOf } from "./results/refusals.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 
@@ -208,8 +208,6 @@ export class ReplicaCore extends LateParts {
     onlyInTerm: Term | null = null,
   ): Failure | null {
     const { proposals, boot, scratch, time } = this;
-    const waitedMs = proposer.call?.proposing() ?? 0;
-    if (waitedMs >= this.limits.proposalTimeoutMs) return loading();
     const newer = newerOption(command, this.machine.entryFormat);
     if (newer !== null) return this.#notYet(newer);
     const { caller = UNKNOWN } = proposer;
@@ -230,6 +228,7 @@ export class ReplicaCore extends LateParts {
     }
     const failure = proposals.admissionFailure(encoded.length);
     if (failure !== null) return failure;
+    const waitedMs = proposer.call?.proposing() ?? 0;
     proposals.propose(encoded, proposer, repeatable, onlyInTerm, time.nowMs(), waitedMs);
     return null;
   }

@@ -1,5 +1,5 @@
 /** While a node has no state, a write keeps its time limit and is never executed afterwards. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { FieldCodec } from "../../../src/api/calls/byte-strings.js";
 import { checkedOperations } from "../../../src/api/calls/validation.js";
 import { API_LIMITS } from "../../../src/api/limits.js";
@@ -8,6 +8,7 @@ import { FrameSession } from "../../../src/api/websocket/session.js";
 import type { Outcome } from "../../../src/replica/coordinator/index.js";
 import type { ReplicaLimits } from "../../../src/replica/index.js";
 import type { ReplicaCore } from "../../../src/replica/kernel/core.js";
+import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
 import { Cluster } from "../cluster.js";
 import { CountedMemory } from "../counted-memory.js";
@@ -68,6 +69,16 @@ function lagging(limits: Partial<ReplicaLimits> = {}) {
       resume();
       s.loop.advance(1);
       expect(core.gate.isReloading).toBe(false);
+    },
+    /** Returns a list that receives the result of `read` at the moment when the gate has opened. */
+    whenGateOpens<Value>(read: () => Value): Value[] {
+      const open = core.gate.open.bind(core.gate);
+      const values: Value[] = [];
+      core.gate.open = () => {
+        open();
+        values.push(read());
+      };
+      return values;
     },
     /** The clients' commands that have been committed since the node fell behind. */
     executed(): string[] {
@@ -195,10 +206,33 @@ describe("during a long load, writes fail on time and are not executed", () => {
 test("a write that becomes overdue just before the end of the load is not executed", () => {
   const world = lagging();
   world.begin();
+  vi.spyOn(world.s.log(2).host, "turnEnded").mockImplementation(() => {});
   const calls = [world.client.call("kv.put", PUT), world.client.call("cluster.transfer", {})];
   world.s.loop.advance(LIMIT_MS);
   world.end();
   expect([world.executed(), calls.map(codeOf)]).toEqual([[], ["UNAVAILABLE", "UNAVAILABLE"]]);
+});
+
+test("a change to the cluster that was waiting for a read barrier is not requested later", () => {
+  const world = lagging();
+  const { s, core, client } = world;
+  const { lease } = s.result(s.client(1).call("lease.grant", { ttlMs: 600_000 }));
+  vi.spyOn(core.formats, "applied", "get").mockReturnValue(core.formats.newest - 1);
+  const calls = [
+    client.call("cluster.transfer", {}, { knownLease: lease }),
+    client.call("cluster.finalize", {}),
+  ];
+  world.pass(100);
+  // The barrier is confirmed after the load, before any tick can find it overdue.
+  vi.spyOn(core.reads, "flush").mockImplementation(() => {});
+  world.begin();
+  world.pass(LONG_LOAD_MS);
+  const asked = vi.spyOn(core.rpc, "callLeader");
+  world.end();
+  world.pass(1_000);
+  expect(calls.map(codeOf)).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+  const codes = asked.mock.calls.map(([{ code }]) => code);
+  expect(codes.filter(code => code === RPC.members || code === RPC.openFormat)).toEqual([]);
 });
 
 test("a forwarded write has an unknown outcome on time, and its claim stops waiting", () => {
@@ -213,7 +247,10 @@ test("a forwarded write has an unknown outcome on time, and its claim stops wait
   world.begin();
   world.pass(LIMIT_MS + 200);
   expect(calls.map(codeOf)).toEqual(["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
+  // An entry that was applied next would otherwise let the claim wait on without its caller.
+  const pending = world.whenGateOpens(() => world.core.proposals.pending);
   world.end();
+  expect(pending).toEqual([0]);
   s.result(s.client(1).call("queue.push", { name: "empty", value: "item" }));
   expect(world.executed()).toEqual(["kv.put", "queue.claim", "queue.push"]);
 });
@@ -267,8 +304,13 @@ test("a keep-alive that must wait for the state outlasts a long load", () => {
   const world = lagging();
   const { lease } = world.s.result(world.s.client(1).call("lease.grant", { ttlMs: 600_000 }));
   world.begin();
+  // With access control, a lease that the node does not know may belong to another user.
+  const { access } = world.core.machine;
+  const mode = vi.spyOn(access, "mode", "get").mockReturnValue("on");
   const keepAlive = world.client.call("lease.keepalive", { lease });
   world.pass(LONG_LOAD_MS);
+  expect(keepAlive.outcome).toBeNull();
+  mode.mockRestore();
   world.end();
   expect(world.s.code(keepAlive)).toBe("ok");
 });
@@ -278,6 +320,7 @@ test("an overdue write of a client that has left leaves nothing at the gate", ()
   const { s, core, lease } = world;
   world.begin();
   const { connections } = core.serving;
+  const confirm = vi.spyOn(core.modeCheck, "confirm");
   const [client, memory] = [s.client(2), new CountedMemory()];
   client.connection.attachLeases([lease]);
   client.call("kv.put", PUT, { memory }).call.cancel();
@@ -286,12 +329,8 @@ test("an overdue write of a client that has left leaves nothing at the gate", ()
   expect(memory.kept).toBe(2);
   world.pass(LIMIT_MS + 200);
   expect([memory.kept, core.serving.connections]).toEqual([0, connections]);
-  const open = core.gate.open.bind(core.gate);
-  const held: boolean[] = [];
-  core.gate.open = () => {
-    open();
-    held.push(core.gate.holdsClients);
-  };
+  expect(confirm).not.toHaveBeenCalled();
+  const held = world.whenGateOpens(() => core.gate.holdsClients);
   world.end();
   expect(held).toEqual([false]);
 });
