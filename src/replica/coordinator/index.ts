@@ -116,7 +116,7 @@ export interface CallContext {
   readonly account?: ClientAccount;
   /**
    * The client's request. Once it is over, a write that consists of one command is no longer
-   * submitted to a leader, neither for the first time nor again, and an expensive read no longer runs.
+   * submitted to a leader, neither for the first time nor again. An expensive read is skipped.
    */
   readonly onlyDuring?: { readonly isOver: boolean };
   /**

@@ -70,16 +70,6 @@ function lagging(limits: Partial<ReplicaLimits> = {}) {
       s.loop.advance(1);
       expect(core.gate.isReloading).toBe(false);
     },
-    /** Returns a list that receives the result of `read` at the moment when the gate has opened. */
-    whenGateOpens<Value>(read: () => Value): Value[] {
-      const open = core.gate.open.bind(core.gate);
-      const values: Value[] = [];
-      core.gate.open = () => {
-        open();
-        values.push(read());
-      };
-      return values;
-    },
     /** The clients' commands that have been committed since the node fell behind. */
     executed(): string[] {
       pass(1_000);
@@ -225,6 +215,7 @@ test("a change to the cluster that was waiting for a read barrier is not request
   world.pass(100);
   // The barrier is confirmed after the load, before any tick can find it overdue.
   vi.spyOn(core.reads, "flush").mockImplementation(() => {});
+  vi.spyOn(core.reads, "tick").mockImplementation(() => {});
   world.begin();
   world.pass(LONG_LOAD_MS);
   const asked = vi.spyOn(core.rpc, "callLeader");
@@ -248,7 +239,13 @@ test("a forwarded write has an unknown outcome on time, and its claim stops wait
   world.pass(LIMIT_MS + 200);
   expect(calls.map(codeOf)).toEqual(["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
   // An entry that was applied next would otherwise let the claim wait on without its caller.
-  const pending = world.whenGateOpens(() => world.core.proposals.pending);
+  const { gate, proposals } = world.core;
+  const open = gate.open.bind(gate);
+  const pending: number[] = [];
+  gate.open = () => {
+    pending.push(proposals.pending);
+    open();
+  };
   world.end();
   expect(pending).toEqual([0]);
   s.result(s.client(1).call("queue.push", { name: "empty", value: "item" }));
@@ -330,7 +327,12 @@ test("an overdue write of a client that has left leaves nothing at the gate", ()
   world.pass(LIMIT_MS + 200);
   expect([memory.kept, core.serving.connections]).toEqual([0, connections]);
   expect(confirm).not.toHaveBeenCalled();
-  const held = world.whenGateOpens(() => core.gate.holdsClients);
+  const open = core.gate.open.bind(core.gate);
+  const held: boolean[] = [];
+  core.gate.open = () => {
+    open();
+    held.push(core.gate.holdsClients);
+  };
   world.end();
   expect(held).toEqual([false]);
 });
