@@ -1,4 +1,5 @@
 /** The memory budget counts a call for as long as the node keeps it, on every transport. */
+import { connect as connectTcp } from "node:net";
 import { afterEach, expect, test, vi } from "vitest";
 import { frame as grpcFrame } from "../../src/etcd/grpc/frames.js";
 import { MessageType } from "../../src/etcd/v3/codec.js";
@@ -9,7 +10,7 @@ import { FLAG, FRAME } from "../../src/transport/http2/protocol.js";
 import { Socket } from "../e2e/harness/socket.js";
 import { logInMemory, startNode as startReplica } from "../fuzz/targets/one-node.js";
 import { frame, request } from "../http2/frames.js";
-import { grpc, Hog, http2, post, posted, session, times } from "./hogs.js";
+import { grpc, Hog, http2, post, posted, session, times, upgrade, webSocketFrame } from "./hogs.js";
 import { startNode } from "./node-under-test.js";
 
 const MIB = 1024 * 1024;
@@ -33,7 +34,8 @@ async function start(memoryBytes: () => number) {
     () => new Promise<void>(resolve => replica.stop(resolve)),
     () => node.stop(),
   );
-  await expect.poll(() => coordinator.status().state, QUICKLY).toBe("ready");
+  // The choice of the log format needs a running clock, and these calls do not depend on it.
+  await expect.poll(() => coordinator.status().awaitsFormat, QUICKLY).toBe(true);
   const { reads } = replica.internals as ReplicaCore;
   const read = vi.spyOn(reads, "read");
   const metric = async (series: string): Promise<number> => {
@@ -79,9 +81,19 @@ const GATEWAY_TXN = JSON.stringify({
 });
 const NATIVE_TXN = JSON.stringify(txn(VALUE));
 
+/** The node reads the status of these leases for its welcome. */
+function helloWithLeases(count: number): Buffer {
+  const leases = Array.from({ length: count }, (_, i) => (2 ** 52 + i).toString(16));
+  return Buffer.concat([
+    Buffer.from(upgrade()),
+    webSocketFrame(JSON.stringify([{ hello: { v: 1, leases } }])),
+  ]);
+}
+
 /** Each of these requests waits for a read barrier, and has 15,000 bytes. */
 const REQUESTS: Readonly<Record<string, () => Buffer>> = {
   "a WebSocket": () => session([{ id: 1, op: "kv.txn", params: txn(VALUE) }]),
+  "a WebSocket's hello": () => helloWithLeases(1_000),
   "HTTP/1.1": () => posted("/v1/kv/txn", NATIVE_TXN),
   "HTTP/2": () =>
     http2(
@@ -109,6 +121,23 @@ test.each(Object.entries(REQUESTS))("a call over %s stays counted", async (_name
   await abandoned().toBeGreaterThan(VALUE.length);
   release();
   await abandoned().toBe(0);
+});
+
+test("hellos whose clients have left are limited, and later hellos are still welcomed", async () => {
+  const { node, hold, abandoned } = await start(() => 8 * MIB);
+  hold("flush");
+  for (let i = 0; i < 30; i++) {
+    const socket = connectTcp(node.port, "127.0.0.1").on("error", () => {});
+    let received = "";
+    socket.on("data", (bytes: Buffer) => {
+      received += bytes.toString("latin1");
+    });
+    socket.write(helloWithLeases(10_000));
+    await expect.poll(() => received, QUICKLY).toContain("welcome");
+    socket.resetAndDestroy();
+  }
+  await abandoned().toBeGreaterThan(MIB);
+  await abandoned().toBeLessThan(8 * MIB);
 });
 
 test("cancelled gRPC transactions that await their turn are limited, and never run", async () => {

@@ -250,7 +250,7 @@ export class FrameSession {
    */
   #identify(next: () => void): void {
     const { coordinator } = this.#context;
-    const { certificate, address, account } = this.#source;
+    const { certificate, address } = this.#source;
     const early: unknown[] = [];
     this.#early = early;
     const proof = proofOf(this.#hello?.token, certificate);
@@ -267,10 +267,13 @@ export class FrameSession {
       if (early.length > 0) this.#take(early);
       this.#isOverdue = false;
     };
-    const leases = this.#hello?.leases.length ?? 0;
-    const memory = new CallCharge(account, CALL_BYTES + leases * LEASE_ID_BYTES);
-    coordinator.identify(proof, address, identified, memory);
+    coordinator.identify(proof, address, identified, this.#chargeOfHello());
     if (this.#early !== null) this.#source.pause("identity", true);
+  }
+
+  #chargeOfHello(): CallCharge {
+    const leases = this.#hello?.leases.length ?? 0;
+    return new CallCharge(this.#source.account, CALL_BYTES + leases * LEASE_ID_BYTES);
   }
 
   #onHello(hello: Hello, next: unknown): void {
@@ -281,8 +284,13 @@ export class FrameSession {
       if (this.#open) this.#queue({ welcome: this.#context.codec.encode(welcome) }, 0);
     };
     const isRenewing = isRecord(next) && next.op === "lease.keepalive";
-    if (isRenewing) this.#greetNow = greetWithResponse(this.#context, hello, send);
-    else greet(this.#context, this.#connection, hello, send);
+    if (isRenewing) {
+      this.#greetNow = greetWithResponse(this.#context, hello, send);
+      return;
+    }
+    // A reconnecting holder must not be rejected, so a node without room only omits the status.
+    const memory = this.#source.account.isCrowded() ? null : this.#chargeOfHello();
+    greet(this.#context, this.#connection, hello, send, memory);
   }
 
   #queue(message: ServerMessage, bytes: number): void {

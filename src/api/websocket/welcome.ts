@@ -3,7 +3,12 @@
 import { LIMITS, PROTOCOL_VERSION, type WelcomeMessage } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { Clock } from "../../base/ports.js";
-import type { Connection, Coordinator, LeaseStatus } from "../../replica/coordinator/index.js";
+import type {
+  CallMemory,
+  Connection,
+  Coordinator,
+  LeaseStatus,
+} from "../../replica/coordinator/index.js";
 import type { Hello } from "./messages.js";
 
 export type Welcome = WelcomeMessage["welcome"];
@@ -22,16 +27,20 @@ interface WelcomeContext {
   readonly clock: Clock;
 }
 
-/** Calls `done` exactly once. The call is synchronous if the hello lists no leases. */
+/**
+ * Calls `done` exactly once. The call is synchronous if the hello lists no leases, or if `memory` is
+ * null because the node has no room to keep the read of their status.
+ */
 export function greet(
   { coordinator, clock }: WelcomeContext,
   connection: Connection,
   hello: Hello,
   done: (welcome: Welcome) => void,
+  memory?: CallMemory | null,
 ): void {
   const unknown = hello.leases.map(lease => ({ lease }));
-  if (unknown.length === 0) {
-    done(welcomeOf(coordinator, []));
+  if (unknown.length === 0 || memory === null) {
+    done(welcomeOf(coordinator, unknown));
     return;
   }
   let greeted = false;
@@ -42,8 +51,10 @@ export function greet(
     done(welcomeOf(coordinator, leases));
   };
   const stopWaiting = clock.after(LEASES_WITHIN_MS, () => greetWith(unknown));
-  connection.leaseStatuses(hello.leases, standings =>
-    greetWith(standings?.map(forHolder) ?? unknown),
+  connection.leaseStatuses(
+    hello.leases,
+    standings => greetWith(standings?.map(forHolder) ?? unknown),
+    memory,
   );
 }
 

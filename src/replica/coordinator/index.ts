@@ -184,11 +184,13 @@ export interface Connection {
   attachLeases(leases: readonly string[]): void;
   /**
    * Reports the status of these leases in the given order, using a single read. Reports null if no
-   * leader answered in time. The request does not count as a call and cannot be cancelled.
+   * leader answered in time. The request does not count as a call and cannot be cancelled, so
+   * `memory` is kept until the read has finished.
    */
   leaseStatuses(
     leases: readonly string[],
     done: (standings: readonly LeaseStatus[] | null) => void,
+    memory?: CallMemory,
   ): void;
   /**
    * Call this when the connection has too much unsent data. The connection's streams (`watch`,

@@ -18,6 +18,7 @@ import type {
   Call,
   CallContext,
   Caller,
+  CallMemory,
   Connection,
   Failure,
   LeaseStatus,
@@ -302,19 +303,23 @@ export class ClientConnection implements Connection, Listener, Recipient {
   leaseStatuses(
     leases: readonly string[],
     done: (statuses: readonly LeaseStatus[] | null) => void,
+    memory?: CallMemory,
   ): void {
-    this.#query(() => this.#leaseStatuses(leases, done));
+    this.#query(() => this.#leaseStatuses(leases, done, memory));
   }
 
   #leaseStatuses(
     leases: readonly string[],
     done: (statuses: readonly LeaseStatus[] | null) => void,
+    memory: CallMemory | undefined,
   ): void {
     const deliver = (statuses: readonly LeaseStatus[] | null): void => {
       if (!this.hasLeft) done(statuses);
     };
     const { outbox } = this.#core;
+    memory?.keep();
     this.#dispatcher.leaseStatuses(leases, statuses => {
+      memory?.drop();
       for (const { lease, ended } of statuses ?? []) if (ended !== undefined) this.#drop(lease);
       // A lease that this node did not know before this read can now become the session lease.
       if (this.#session === null) this.#bind();
