@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import gc
 import threading
+import weakref
 
 import pytest
 from until import soon
 
-from holdfast_client import aio
+from holdfast_client import HoldfastError, aio
 
 STREAMS = {
     "watch": lambda hf: hf.kv.watch(prefix="lead/", start=1),
@@ -127,3 +128,35 @@ def test_a_stream_may_outlive_its_event_loop(run, open_stream):
     holder = run(work)
     holder.clear()
     gc.collect()
+
+
+def test_a_watch_that_has_raised_an_error_is_collected(run):
+    async def work(hf):
+        rejected = hf.kv.watch("k" * 100_000)
+        with pytest.raises(HoldfastError):
+            await rejected.__anext__()
+        reference = weakref.ref(rejected)
+        del rejected
+        await collect(hf)
+        assert reference() is None
+
+    run(work)
+
+
+def test_a_client_that_was_closed_during_a_watch_is_collected(holdfast_cluster, holdfast):
+    async def follow(hf):
+        async for _ in hf.kv.watch("k"):
+            pass
+
+    async def main():
+        async with aio.connect(holdfast_cluster.endpoints) as hf:
+            task = asyncio.ensure_future(follow(hf))
+            await soon(lambda: open_streams(hf) == 1)
+            reference = weakref.ref(hf.context)
+        with pytest.raises(HoldfastError):
+            await task
+        return reference
+
+    reference = asyncio.run(main())
+    gc.collect()
+    assert reference() is None

@@ -53,10 +53,14 @@ class _Inbox:
             self.reading.set_result(None)
 
 
-def _close_abandoned(loop: asyncio.AbstractEventLoop, stream: Stream) -> None:
+def _close_abandoned(of_context: weakref.ref[Context], of_stream: weakref.ref[Stream]) -> None:
+    """The references are weak, because a raised error leads from both objects to the reader."""
+    context, stream = of_context(), of_stream()
+    if context is None or stream is None:
+        return
     # The collector can run in any thread, and in the middle of a change to the client's state.
     with suppress(RuntimeError):  # The loop is closed.
-        loop.call_soon_threadsafe(stream.close)
+        context.loop.call_soon_threadsafe(stream.close)
 
 
 class Reader(Generic[T]):
@@ -82,7 +86,9 @@ class Reader(Generic[T]):
         stream.on_item = inbox.on_item
         stream.on_end = inbox.on_end
         stream.on_start = inbox.on_start
-        self._finalizer: Any = weakref.finalize(self, _close_abandoned, context.loop, stream)
+        self._finalizer: Any = weakref.finalize(
+            self, _close_abandoned, weakref.ref(context), weakref.ref(stream)
+        )
         self._finalizer.atexit = False
         context.engine.streams.add(stream)
 
