@@ -241,6 +241,18 @@ export const SUITES = [
     ],
   },
   {
+    name: "rotation",
+    about: "rotating a token interrupts no busy program or command",
+    files: e2e("maintenance/rotation."),
+    needs: FOR_MIXES,
+    covers: [
+      ...src("state/access", "replica/features/access", "api"),
+      "src/state/responses.ts",
+      "clients/",
+      "test/e2e/mixes/workers/",
+    ],
+  },
+  {
     name: "bytes",
     about: "all clients and APIs return the bytes that any other has stored",
     files: e2e("bytes."),
@@ -393,6 +405,14 @@ export const SUITES = [
     about: "memory stays flat once the history of runs has reached its budget (release check)",
     isForRelease: true,
     benchmark: "dist/bench/jobs/history.js",
+    covers: [],
+  },
+  {
+    name: "maintenance",
+    about: "the manual's other routine procedures interrupt no busy program (release check)",
+    isForRelease: true,
+    files: e2e("maintenance/"),
+    needs: ["git-history", ...FOR_MIXES],
     covers: [],
   },
   {

@@ -78,6 +78,7 @@ describe("npm test", () => {
     expect(select(["--all", "--release"])).toEqual({ suites: SUITES, isThorough: true });
     const long = ["seeds", "bugs", "mixes-long", "limits", "memory", "job-kills", "job-history"];
     const withFiles = [
+      "maintenance",
       "released-clients",
       "recorded-logs",
       "public-names",
@@ -105,6 +106,7 @@ describe("npm test", () => {
       "test/e2e/file-systems.test.ts",
       "test/e2e/reference.test.ts",
       ...platforms,
+      "test/e2e/maintenance/procedures.test.ts",
     ]);
     expect(run.length).toBeGreaterThan(500);
     const all = PATHS.filter(path => /\.(test|spec)\.[cm]?[jt]sx?$/.test(path));
@@ -119,9 +121,12 @@ describe("npm test", () => {
     ["CONTRIBUTING.md", []],
     [
       "clients/python/src/holdfast_client/__init__.py",
-      ["examples", "python", "languages", "mixes", "bytes", "released"],
+      ["examples", "python", "languages", "mixes", "rotation", "bytes", "released"],
     ],
-    ["clients/java/pom.xml", ["examples", "java", "languages", "mixes", "bytes", "released"]],
+    [
+      "clients/java/pom.xml",
+      ["examples", "java", "languages", "mixes", "rotation", "bytes", "released"],
+    ],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
