@@ -99,7 +99,7 @@ export interface TxnParams extends TxnBranches {
 
 export type TxnStepResult =
   | { readonly put: ResultOf<"kv.put"> }
-  | { readonly append: ResultOf<"kv.append"> & { readonly number?: number } }
+  | { readonly append: Omit<ResultOf<"kv.append">, "lease"> & { readonly number?: number } }
   | { readonly delete: ResultOf<"kv.delete"> }
   | { readonly range: ResultOf<"kv.range"> }
   | { readonly txn: TxnResult }

@@ -19,7 +19,7 @@ import {
   Value,
 } from "./fields.js";
 import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
-import { optionalSpanRule, putRule, spanRule } from "./rules.js";
+import { expiring, optionalSpanRule, putRule, spanRule } from "./rules.js";
 
 const conditions = {
   prevExist: Type.Optional(flag("If true, the key must exist. If false, the key must not exist.")),
@@ -72,9 +72,17 @@ export const KvAppendParams = record({
   ),
   value: Value,
   lease: Type.Optional(Lease),
+  ttlMs: Type.Optional(
+    count(
+      "Delete the key after this time, unless the returned lease is renewed. Use instead of `lease`.",
+      LIMITS.ttlMinMs,
+      LIMITS.leaseTtlMaxMs,
+    ),
+  ),
   heldBy: Type.Optional(HeldBy),
 });
-export const KvAppendResult = record({ key: Key, revision: Revision });
+export const AppendedKey = record({ key: Key, revision: Revision });
+export const KvAppendResult = record({ ...AppendedKey.properties, lease: Type.Optional(Lease) });
 
 export const KvGetParams = record({
   key: Key,
@@ -176,6 +184,7 @@ export const KV_OPERATIONS = {
   "kv.append": {
     description: "Creates the next sequenced key below a prefix.",
     params: KvAppendParams,
+    rule: expiring,
     result: KvAppendResult,
     errors: ["NOT_CLAIMED", "RULE_MISMATCH", ...SIZED, ...LEASED, ...GUARDED],
   },

@@ -44,7 +44,7 @@ function someSpanProblem(span: Span, path: string): Problem | null {
   return spanProblem(span, path);
 }
 
-const expiring: Rule = ({ lease, ttlMs }) =>
+export const expiring: Rule = ({ lease, ttlMs }) =>
   lease !== undefined && ttlMs !== undefined
     ? invalid("ttlMs", "give lease or ttlMs, not both: a lease has its own TTL")
     : null;

@@ -26,7 +26,7 @@ import {
   Value,
 } from "./fields.js";
 import {
-  KvAppendResult,
+  AppendedKey,
   KvDeleteResult,
   KvPutResult,
   KvRangeParams,
@@ -165,7 +165,7 @@ const stepResult = Type.Union([
   record({ put: KvPutResult }),
   record({
     append: record({
-      ...KvAppendResult.properties,
+      ...AppendedKey.properties,
       number: Type.Optional(count("With `sequence`, the number at the end of the key.", 1)),
     }),
   }),

@@ -70,9 +70,25 @@ export const compact = writing<"kv.compact">(
   result => (result.kind === "compacted" ? { revision: result.revision } : null),
 );
 
+/** Only a transaction's append can create a private lease, so an append with a TTL becomes one. */
 export const append = writing<"kv.append">(
-  params => ({ kind: "kv.append", ...params }),
-  result => (result.kind === "append" ? { key: result.key, revision: result.revision } : null),
+  ({ ttlMs, ...params }, { core }) => {
+    if (ttlMs === undefined) return { kind: "kv.append", ...params };
+    const { prefix, value, ...guard } = params;
+    const step = { op: "append", prefix, value, lease: { id: core.drawLease(), ttlMs } } as const;
+    return { kind: "kv.txn", compare: [], success: [step], failure: [], ...guard };
+  },
+  (result, { core }, { ttlMs }) => {
+    const appended = result.kind === "txn" ? result.results[0] : result;
+    if (appended?.kind !== "append") return null;
+    const { key, revision } = appended;
+    if (ttlMs === undefined) return { key, revision };
+    // The stored result lacks the lease, and a retry has generated another ID than the first copy.
+    const record = core.machine.state.kv.get(key);
+    return record?.modRevision === revision
+      ? { key, revision, lease: record.lease }
+      : { key, revision };
+  },
 );
 
 export const remove = writing<"kv.delete">(
