@@ -64,6 +64,9 @@ export function endpoints(text: string): string {
 }
 
 /** Parses a non-negative integer. */
+/** etcdctl pads a lease's ID with zeros, which the protocol does not allow. */
+export const leaseId = (text: string): string => text.toLowerCase().replace(/^0+(?=.)/, "");
+
 export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {

@@ -6,7 +6,7 @@ import { plural } from "holdfast-protocol";
 import { removeAll } from "../bulk.js";
 import { type CommonOptions, type Context, complain, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
-import { action, clusterCommand } from "../program.js";
+import { action, clusterCommand, leaseId } from "../program.js";
 
 interface RevokeOptions extends CommonOptions {
   readonly ownedBy?: string;
@@ -46,7 +46,8 @@ export function revoke(): Command {
     .argument("[lease...]")
     .option("--owned-by <owner>", "all leases with exactly this owner")
     .addHelpText("after", HELP);
-  return action<RevokeOptions>(command, async (leases, options) => {
+  return action<RevokeOptions>(command, async (given, options) => {
+    const leases = given.map(leaseId);
     const { ownedBy } = options;
     if (leases.length > 0 === (ownedBy !== undefined))
       return complain("specify either leases or --owned-by", options);

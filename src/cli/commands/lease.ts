@@ -6,7 +6,7 @@ import { formatDuration } from "holdfast-protocol";
 import { type CommonOptions, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, table } from "../output/table.js";
-import { action, clusterCommand, durationMs, familyCommand } from "../program.js";
+import { action, clusterCommand, durationMs, familyCommand, leaseId } from "../program.js";
 import { revoke } from "./lease-revoke.js";
 
 function grant(): Command {
@@ -28,11 +28,15 @@ function keepAlive(): Command {
   const command = clusterCommand("keepalive", "Renew a lease once, resetting it to its full TTL.")
     .alias("keep-alive")
     .argument("<lease>");
-  return action<CommonOptions>(command, ([lease = ""], options) =>
-    withContext(options, async ({ client, json, print, printJson }) => {
+  return action<CommonOptions>(command, ([given = ""], options) =>
+    withContext(options, async ({ client, json, print, printJson, say }) => {
+      const lease = leaseId(given);
       const kept = await client.leases.keepalive(lease);
       if (json) printJson(kept);
       else print(`${lease} has ${formatDuration(kept.remainingMs)} left`);
+      // etcdctl's command of this name keeps renewing. Scripts call this one in a loop.
+      if (process.stderr.isTTY && !json)
+        say("renewed once; run the command again before the lease expires");
       return EXIT.done;
     }),
   );
@@ -51,8 +55,9 @@ function get(): Command {
   const command = clusterCommand("get", "Show a lease and its keys.")
     .aliases(["show", "timetolive"])
     .argument("<lease>");
-  return action<CommonOptions>(command, ([lease = ""], options) =>
+  return action<CommonOptions>(command, ([given = ""], options) =>
     withContext(options, async ({ client, json, print, printJson, say }) => {
+      const lease = leaseId(given);
       const found = await client.leases.get(lease);
       if (json) printJson(found);
       else if (found.ended !== undefined) say(`${lease} has ended (${found.ended.reason})`);

@@ -23,14 +23,19 @@ export type Conditions = Pick<WireParamsOf<"kv.put">, "prevExist" | "prevRevisio
 const VALUE_SHOWN = 60;
 
 export function withGuards(command: Command): Command {
-  return command
+  command
     .option("--if-absent", "proceed only if the key does not exist")
     .option("--if-exists", "proceed only if the key exists")
     .option(
       "--if-revision <revision>",
       "proceed only if the key was last modified at this revision",
       wholeNumber,
-    )
+    );
+  return withHeldBy(command);
+}
+
+export function withHeldBy(command: Command): Command {
+  return command
     .addOption(
       new Option("--held-by <lock>", "proceed only if this lock is held (requires --token)"),
     )

@@ -1,26 +1,15 @@
 /** `put` writes a key. The value comes from an argument, a file or standard input. */
 import { existsSync } from "node:fs";
-import { Option } from "commander";
-import { complain, say, withContext } from "../context.js";
+import type { Client } from "holdfast-client";
+import { say, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
-import { nameArgument } from "../output/name-argument.js";
+import { endpointsOption, nameArgument } from "../output/name-argument.js";
 import { printable } from "../output/table.js";
-import { action, clusterCommand, ttlMs } from "../program.js";
+import { action, clusterCommand } from "../program.js";
 import { explainFailedCondition, type GuardOptions, guardFrom, withGuards } from "./guards.js";
-import { noteOnValue, readInput } from "./input.js";
+import { type WriteOptions, withValue, writtenFrom } from "./write-options.js";
 
-interface PutOptions extends GuardOptions {
-  readonly file?: string;
-  readonly lease?: string;
-  readonly ttl?: number;
-}
-
-/** Returns an error message if the options conflict, otherwise null. */
-function misuse(text: string | undefined, { file, lease, ttl }: PutOptions): string | null {
-  if (text !== undefined && file !== undefined) return "VALUE and --file cannot be used together";
-  if (lease !== undefined && ttl !== undefined) return "--lease and --ttl cannot be used together";
-  return null;
-}
+type PutOptions = GuardOptions & WriteOptions;
 
 /**
  * Prints a hint if the value looks like `@FILE`, which is curl's syntax for reading a file. For
@@ -33,49 +22,49 @@ function hintAtFile(key: string, text: string): void {
   say(`  holdfast put ${nameArgument(key, "KEY")} --file ${nameArgument(file, "FILE")}`);
 }
 
-async function valueFrom(text: string | undefined, file?: string): Promise<string | Uint8Array> {
-  if (text !== undefined && text !== "-") return text;
-  if (file === undefined && process.stdin.isTTY) say("type the value, then press Ctrl-D");
-  return readInput(file);
+/**
+ * An unset variable or a failed producer in a pipeline leaves `put` with an empty input. The old
+ * value is read after the write, so that the write needs no permission to read.
+ */
+async function warnIfErased(
+  client: Client,
+  { key, revision }: { readonly key: string; readonly revision: number },
+  options: PutOptions,
+): Promise<void> {
+  const before = revision - 1;
+  const old = await client.call("kv.get", { key, revision: before }).catch(() => null);
+  if (!old?.value?.length) return;
+  const where = endpointsOption(options);
+  const read = `holdfast get ${nameArgument(key, "KEY")} --revision ${before}${where}`;
+  const write = `holdfast put ${nameArgument(key, "KEY")} --if-revision ${revision}${where}`;
+  say(
+    `warning: ${printable(key)} is now empty, because no value was given and standard input was ` +
+      "empty; to restore the old value, run:",
+  );
+  say(`  ${read} | ${write}`);
 }
 
 export function put() {
-  const command = withGuards(clusterCommand("put", "Write a key."))
-    .alias("set")
-    .argument("<key>")
-    .argument("[value]", "the value (default or -: read from standard input)")
-    .option("--file <path>", "read the value from this file")
-    .addOption(
-      new Option("--ttl <duration>", "delete the key after this time (1s to 24h)").argParser(ttlMs),
-    )
-    .option("--lease <lease>", "delete the key when this lease expires or is revoked");
+  const command = withValue(
+    withGuards(clusterCommand("put", "Write a key.")).alias("set").argument("<key>"),
+  );
   return action<PutOptions>(command, async ([key = "", text], options) => {
     const guard = guardFrom(options);
     if (guard === null) return EXIT.usage;
-    const wrong = misuse(text, options);
-    if (wrong !== null) return complain(wrong, options);
+    const written = await writtenFrom(text, options);
+    if (typeof written === "number") return written;
     if (text !== undefined) hintAtFile(key, text);
-    let value: string | Uint8Array;
-    try {
-      value = await valueFrom(text, options.file);
-    } catch (error) {
-      return complain(`--file: ${error instanceof Error ? error.message : error}`, options);
-    }
-    const note = noteOnValue(value);
-    if (note !== null) say(note);
+    const isUnintended =
+      text === undefined && options.file === undefined && written.value.length === 0;
     return withContext(options, async ({ client, json, print, printJson }) => {
-      const { ttl, lease } = options;
-      const end = {
-        ...(ttl === undefined ? {} : { ttlMs: ttl }),
-        ...(lease === undefined ? {} : { lease }),
-      };
-      const { revision, created } = await client
-        .call("kv.put", { key, value, ...end, ...guard })
+      const { revision, created, lease } = await client
+        .call("kv.put", { key, ...written, ...guard })
         .catch(error => {
           throw explainFailedCondition(error, key);
         });
-      if (json) printJson({ key, revision, created });
+      if (json) printJson({ key, revision, created, ...(lease === undefined ? {} : { lease }) });
       else print(`${created ? "created" : "updated"} at revision ${revision}`);
+      if (isUnintended && !created) await warnIfErased(client, { key, revision }, options);
       return EXIT.done;
     });
   });

@@ -5,61 +5,67 @@ import { EXIT } from "../output/exit-codes.js";
 import { printable } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
 import { document, entriesTable } from "./entries.js";
+import { readEntry, readListing } from "./listing.js";
 
-interface ListOptions extends CommonOptions {
+interface ReadOptions extends CommonOptions {
   readonly keysOnly?: boolean;
   readonly limit?: number;
-}
-
-interface GetOptions extends ListOptions {
   readonly serializable?: boolean;
-  readonly prefix?: boolean;
+  readonly revision?: number;
 }
 
-async function list(context: Context, prefix: string, options: ListOptions): Promise<number> {
+const viewOf = ({ serializable, revision }: ReadOptions) => ({
+  ...(serializable === true ? { consistency: "serializable" as const } : {}),
+  ...(revision === undefined ? {} : { revision }),
+});
+
+async function list(context: Context, prefix: string, options: ReadOptions): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const { keysOnly = false, limit = Number.POSITIVE_INFINITY } = options;
-  const found: Entry[] = [];
-  let isMore = false;
-  for await (const entry of client.kv.list({ prefix, keysOnly })) {
-    isMore = found.length >= limit;
-    if (isMore) break;
-    found.push(entry);
-  }
-  if (json) printJson(found.map(entry => document(entry, keysOnly)));
-  else if (found.length > 0) print(entriesTable(found, keysOnly));
+  const { keysOnly = false, limit } = options;
+  const query = { prefix, keysOnly, ...viewOf(options) };
+  const { entries, isMore } = await readListing(client, query, limit);
+  if (json) printJson(entries.map(entry => document(entry, keysOnly)));
+  else if (entries.length > 0) print(entriesTable(entries, keysOnly));
   if (isMore && !json) say(`only the first ${limit} are shown; raise --limit to see more`);
   return EXIT.done;
 }
 
-const listOptions = (command: ReturnType<typeof clusterCommand>) =>
+async function getOne(context: Context, key: string, options: ReadOptions): Promise<number> {
+  const { client, json, printJson, say } = context;
+  const entry = await readEntry(client, { key, ...viewOf(options) });
+  if (entry === null) {
+    if (json) printJson(null);
+    else say(`no such key: ${printable(key)}`);
+    return EXIT.negative;
+  }
+  if (json) printJson(document(entry));
+  else writeValue(entry);
+  return EXIT.done;
+}
+
+/** A serializable read needs no quorum, so the command must not wait for one. */
+function reading(
+  options: ReadOptions,
+  act: (context: Context) => Promise<number>,
+): Promise<number> {
+  const isLocal = options.serializable === true;
+  return withContext(options, act, { asksNodes: isLocal, inspects: isLocal });
+}
+
+const readOptions = (command: ReturnType<typeof clusterCommand>) =>
   command
     .option("--keys-only", "print keys without their values")
-    .option("--limit <n>", "maximum number of keys", wholeNumber);
+    .option("--limit <n>", "maximum number of keys", wholeNumber)
+    .option("--serializable", "read from one node without asking the leader; may be stale")
+    .option("--revision <revision>", "read the state at this past revision", wholeNumber);
 
 export function get() {
-  const command = listOptions(clusterCommand("get", "Print the value of a key."))
+  const command = readOptions(clusterCommand("get", "Print the value of a key."))
     .argument("<key>")
-    .option("--prefix", "list all keys that begin with KEY, like holdfast range")
-    .option("--serializable", "read from one node without asking the leader; may be stale");
-  return action<GetOptions>(command, ([key = ""], options) => {
-    if (options.prefix === true)
-      return withContext(options, context => list(context, key, options));
-    const asksNodes = options.serializable === true;
-    const consistency = asksNodes ? "serializable" : "linearizable";
-    const act = async ({ client, json, printJson, say }: Context): Promise<number> => {
-      const entry = await client.kv.get(key, { consistency });
-      if (entry === null) {
-        if (json) printJson(null);
-        else say(`no such key: ${printable(key)}`);
-        return EXIT.negative;
-      }
-      if (json) printJson(document(entry));
-      else writeValue(entry);
-      return EXIT.done;
-    };
-    return withContext(options, act, { asksNodes, inspects: asksNodes });
-  });
+    .option("--prefix", "list all keys that begin with KEY, like holdfast range");
+  return action<ReadOptions & { readonly prefix?: boolean }>(command, ([key = ""], options) =>
+    reading(options, context => (options.prefix === true ? list : getOne)(context, key, options)),
+  );
 }
 
 /** Writes the bytes unchanged, and adds a final newline only in a terminal. */
@@ -69,11 +75,11 @@ function writeValue(entry: Entry): void {
 }
 
 export function range() {
-  const command = listOptions(clusterCommand("range", "List the keys that begin with a prefix."))
+  const command = readOptions(clusterCommand("range", "List the keys that begin with a prefix."))
     .alias("ls")
     .alias("list")
     .argument("[prefix]", "key prefix (default: all keys)");
-  return action<ListOptions>(command, ([prefix = ""], options) =>
-    withContext(options, context => list(context, prefix, options)),
+  return action<ReadOptions>(command, ([prefix = ""], options) =>
+    reading(options, context => list(context, prefix, options)),
   );
 }

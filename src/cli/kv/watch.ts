@@ -1,6 +1,8 @@
 /** `watch` follows the changes to a key or a prefix, and can run a command for each change. */
 
 import { setImmediate } from "node:timers/promises";
+import { Option } from "commander";
+import type { Change, Client } from "holdfast-client";
 import { type CommonOptions, type Context, withContext } from "../context.js";
 import { CannotStart } from "../held/child.js";
 import { warnOfScript, watchCluster } from "../held/messages.js";
@@ -9,11 +11,20 @@ import { printable } from "../output/table.js";
 import { action, clusterCommand, wholeNumber } from "../program.js";
 import { endingSignals } from "../signals.js";
 import { changeDocument, changeLine } from "./entries.js";
+import { readListing } from "./listing.js";
 import { runForChange } from "./run-change.js";
 
 interface WatchOptions extends CommonOptions {
   readonly prefix?: boolean;
   readonly from?: number;
+  readonly current?: boolean;
+}
+
+interface Watched {
+  readonly key?: string;
+  readonly prefix?: string;
+  readonly from?: number;
+  readonly signal: AbortSignal;
 }
 
 const HELP = `
@@ -21,24 +32,38 @@ With -- CMD, changes are not printed. Instead, CMD runs once for each change, in
 order. It receives the new value on standard input, and the environment
 variables HOLDFAST_WATCH_EVENT (put or delete), HOLDFAST_WATCH_KEY (with %00 for
 a zero byte) and HOLDFAST_WATCH_REVISION. If CMD fails, the failure is reported
-on stderr and the watch continues.`;
+on stderr and the watch continues.
+
+With --current, each existing key first appears as a put, in the order in which
+the keys were last written. No change between those values and the watch is lost.`;
+
+/** Yields each existing key as the put that wrote its value, and then all later changes. */
+async function* withCurrent(client: Client, { signal, ...span }: Watched): AsyncIterable<Change> {
+  const { entries, revision } = await readListing(client, span);
+  // The watch starts before CMD runs, so a slow CMD does not let the history pass the listing.
+  const changes = client.kv.watch({ ...span, from: revision + 1, signal });
+  for (const entry of entries.toSorted((a, b) => a.modRevision - b.modRevision))
+    yield { ...entry, kind: "put", revision: entry.modRevision };
+  yield* changes;
+}
 
 async function follow(
-  { client, json, print, printJson, say }: Context,
-  what: { key?: string; prefix?: string; from?: number; signal: AbortSignal },
+  { json, print, printJson, say }: Context,
+  changes: AsyncIterable<Change>,
+  signal: AbortSignal,
   command: readonly string[],
 ): Promise<number> {
   warnOfScript((_event, message) => say(message), command);
-  for await (const change of client.kv.watch(what)) {
+  for await (const change of changes) {
     // Once the signal is aborted, skip any changes that are still buffered. A later run can get
     // those changes with --from.
-    if (what.signal.aborted) break;
+    if (signal.aborted) break;
     if (command.length > 0) {
-      const code = await runForChange(command, change, what.signal);
+      const code = await runForChange(command, change, signal);
       // A signal that was sent before CMD exited may reach this process slightly later. Let the
       // signal handler run first, so that an interrupted CMD is not reported as a failure.
       await setImmediate();
-      if (code !== 0 && !what.signal.aborted)
+      if (code !== 0 && !signal.aborted)
         say(`CMD exited with ${code} for ${printable(change.key)} at revision ${change.revision}`);
     } else if (json) printJson(changeDocument(change));
     else print(changeLine(change));
@@ -53,6 +78,7 @@ export function watch(command: readonly string[]) {
     .argument("<key>")
     .option("--prefix", "watch all keys that begin with KEY")
     .option("--from <revision>", "start at this revision (inclusive)", wholeNumber)
+    .addOption(new Option("--current", "begin with the current values").conflicts("from"))
     .addHelpText("after", HELP);
   return action<WatchOptions>(watching, ([key = ""], options) =>
     withContext(options, async context => {
@@ -74,7 +100,9 @@ export function watch(command: readonly string[]) {
           )
         : null;
       try {
-        return await follow(context, what, command);
+        const { client } = context;
+        const changes = options.current ? withCurrent(client, what) : client.kv.watch(what);
+        return await follow(context, changes, interrupted.signal, command);
       } catch (error) {
         if (interrupted.signal.aborted) return EXIT.done;
         if (!(error instanceof CannotStart)) throw error;

@@ -1,0 +1,194 @@
+/** Sequenced keys, watches that begin with the current values, and guards against silent mistakes. */
+import { type Client, connect } from "holdfast-client";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { readListing } from "../../src/cli/kv/listing.js";
+import { endAll, Holdfast, holdfast } from "./cli/holdfast.js";
+import { Terminal, typed } from "./cli/terminal.js";
+import { Cluster } from "./harness/cluster.js";
+import { until } from "./harness/until.js";
+
+let cluster: Cluster;
+let endpoints: string;
+let hf: Client;
+const start = (...args: string[]) => new Holdfast(args, { endpoints });
+const run = (...args: string[]) => start(...args).ended;
+
+beforeAll(async () => {
+  cluster = await Cluster.start(1);
+  endpoints = cluster.endpoints.join(",");
+  hf = connect(endpoints);
+});
+afterEach(endAll);
+afterAll(async () => {
+  await hf.close();
+  await cluster.close();
+});
+
+describe("append", () => {
+  test("prints keys in order, with or without a slash after the prefix", async () => {
+    const first = await run("append", "tickets", "a");
+    const second = await holdfast(["append", "tickets/"], { endpoints, input: "b" });
+    expect(first.out).toMatch(/^tickets\/\d{20}\n$/);
+    const { entries } = await readListing(hf, { prefix: "tickets/" });
+    expect(entries.map(({ key, value }) => [`${key}\n`, value])).toEqual([
+      [first.out, "a"],
+      [second.out, "b"],
+    ]);
+  });
+
+  test("with --ttl returns the lease that deletes the key", async () => {
+    const { key, lease } = JSON.parse(
+      (await run("append", "line", "a", "--ttl", "1h", "--json")).out,
+    );
+    expect(await hf.leases.get(lease)).toMatchObject({ ttlMs: 3_600_000, keys: [key] });
+  });
+
+  test("rejects an empty prefix, and --ttl together with --lease", async () => {
+    expect(await run("append", "", "a")).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("prefix is empty"),
+    });
+    expect(await run("append", "line", "a", "--ttl", "1s", "--lease", "1")).toMatchObject({
+      code: 2,
+    });
+    const both = await cluster.nodes[0]!.post("/v1/kv/line/?ttlMs=5000&lease=1", "a");
+    expect(both.body).toMatchObject({ error: { code: "INVALID_PARAMETER" } });
+  });
+});
+
+describe("watch --current", () => {
+  test("runs CMD for the values in the order of their writes, and then for each change", async () => {
+    await hf.kv.put("conf/b", "old");
+    await hf.kv.put("conf/a", "1");
+    await hf.kv.put("conf/b", "2");
+    const script = 'echo "$HOLDFAST_WATCH_EVENT $HOLDFAST_WATCH_KEY $(cat)"';
+    const watch = start("watch", "conf/", "--prefix", "--current", "--", "sh", "-c", script);
+    await watch.printed(/(conf\/a)/);
+    await hf.kv.delete("conf/a");
+    await watch.printed(/(delete)/);
+    expect(watch.out).toBe("put conf/a 1\nput conf/b 2\ndelete conf/a \n");
+  });
+
+  test("neither misses nor repeats a write that races with its start", async () => {
+    await hf.kv.put("racing", "0");
+    const watch = start("watch", "racing", "--current", "--json");
+    let last = 0;
+    while (watch.out.split("\n").length < 5) await hf.kv.put("racing", String(++last));
+    await watch.printed(new RegExp(`("value":"${last}")`));
+    const values = watch.out
+      .trimEnd()
+      .split("\n")
+      .map(line => Number(JSON.parse(line).value));
+    expect(values).toEqual(Array.from(values, (_, i) => values[0]! + i));
+  });
+
+  test("cannot be combined with --from", async () => {
+    expect(await run("watch", "a", "--current", "--from", "1")).toMatchObject({ code: 2 });
+  });
+});
+
+test("a listing reads all pages at one revision, and stops at its limit", async () => {
+  await Promise.all(Array.from({ length: 1_001 }, (_, i) => hf.kv.put(`many/${1_000 + i}`, "")));
+  const call: Client["call"] = async (...args) => {
+    const page = await hf.call(...args);
+    await hf.kv.put("many/late", "");
+    return page;
+  };
+  expect((await readListing({ call } as Client, { prefix: "many/" })).entries).toHaveLength(1_001);
+  for (const [limit, isMore] of [
+    [1, true],
+    [1_000, true],
+    [1_001, true],
+    [1_002, false],
+  ] as const)
+    expect(await readListing(hf, { prefix: "many/" }, limit)).toMatchObject({
+      entries: { length: limit },
+      isMore,
+    });
+});
+
+describe("put with an empty input", () => {
+  test("warns if it erases a value, and the advice restores every byte", async () => {
+    const old = Uint8Array.of(0xff, 0, 10);
+    await hf.kv.put("db url", old);
+    const { code, err } = await run("put", "db url");
+    expect([code, (await hf.kv.get("db url"))?.value]).toEqual([0, ""]);
+    expect(err).toContain("db url is now empty");
+    const advice = /^holdfast: {3}(holdfast get .*)$/m.exec(err)![1]!;
+    const command = ["sh", "-c", advice.replaceAll("holdfast", typed())];
+    expect(await holdfast([], { endpoints, command })).toMatchObject({ code: 0 });
+    expect(Uint8Array.from((await hf.kv.get("db url"))!.bytes)).toEqual(old);
+  });
+
+  test("succeeds, and reveals nothing, for a user who may not read the key", async () => {
+    const secured = await Cluster.start(1);
+    onTestFinished(() => secured.close());
+    const post = (path: string, body: object) => secured.nodes[0]!.post(`/v1/${path}`, body);
+    await post("kv/put", { key: "secret", value: "old" });
+    for (const user of ["root", "ana"]) await post("user/add", { user });
+    await post("role/add", { role: "writers" });
+    await post("role/grant", { role: "writers", key: "secret", verbs: ["write"] });
+    await post("user/grant", { user: "ana", role: "writers" });
+    const { token } = (await post("token/create", { user: "ana" })).body;
+    await post("auth/configure", { mode: "on" });
+    const asAna = (...args: string[]) =>
+      holdfast([...args, "--auth-token", String(token)], { endpoints: secured.endpoints.join() });
+    expect((await asAna("get", "secret")).err).toContain("PERMISSION_DENIED");
+    expect(await asAna("put", "secret")).toMatchObject({ code: 0, err: "" });
+  });
+
+  test("is silent for a new or empty key, and if the empty value was given", async () => {
+    for (const _ of ["new", "empty"]) expect((await run("put", "flag")).err).toBe("");
+    for (const given of [[""], ["--file", "/dev/null"]]) {
+      await hf.kv.put("flag", "set");
+      expect(await run("put", "flag", ...given)).toMatchObject({ code: 0, err: "" });
+    }
+  });
+});
+
+describe("leases", () => {
+  test("are accepted as etcdctl prints them", async () => {
+    const { lease } = await hf.leases.grant({ ttlMs: 60_000 });
+    const padded = lease.padStart(16, "0");
+    expect(padded).not.toBe(lease);
+    const commands = [
+      "put leased v --lease",
+      "append leased v --lease",
+      "lease timetolive",
+      "lease keep-alive",
+      "lease revoke",
+    ];
+    for (const words of commands)
+      expect(await run(...words.split(" "), padded), words).toMatchObject({ code: 0, err: "" });
+    expect(await hf.kv.get("leased")).toBeNull();
+  });
+
+  test("keep-alive says in a terminal that it renews once", async () => {
+    const { lease } = await hf.leases.grant({ ttlMs: 60_000 });
+    const terminal = new Terminal(typed("lease", "keep-alive", lease), endpoints);
+    expect(await terminal.ended()).toBe(0);
+    expect(terminal.shown).toContain("renewed once");
+  });
+});
+
+test("a listing with --serializable works without a quorum", async () => {
+  const three = await Cluster.start(3);
+  onTestFinished(() => three.close());
+  const [survivor, ...others] = three.nodes;
+  await survivor!.post("/v1/kv/put", { key: "settings/host", value: "db1" });
+  await Promise.all(others.map(node => node.kill()));
+  await until(
+    "no leader is left",
+    async () => (await fetch(`${survivor!.url}/readyz`)).status === 503,
+  );
+  for (const args of [
+    ["get", "settings/", "--prefix"],
+    ["range", "settings/"],
+  ])
+    expect(await holdfast([...args, "--serializable"], { endpoints: survivor!.url })).toMatchObject(
+      {
+        code: 0,
+        out: expect.stringContaining("db1"),
+      },
+    );
+});
