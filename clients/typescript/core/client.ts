@@ -25,7 +25,7 @@ import type { LinkOwner } from "./connection/link-types.js";
 import { Placement } from "./connection/placement.js";
 import type { Renewal } from "./connection/renewal.js";
 import { Service } from "./connection/service.js";
-import { ClientContext, isTimeLimit } from "./context.js";
+import { CLIENT_CONTEXT, ClientContext, isTimeLimit } from "./context.js";
 import type { HoldfastError } from "./errors.js";
 import { Hook } from "./hook/hook.js";
 import { listJobs } from "./job/job-control.js";
@@ -202,6 +202,10 @@ class ClientImpl implements Client {
 
   schedule(job: string, options?: ScheduleOptions): Schedule {
     return this.#session.schedule(job, options);
+  }
+
+  get [CLIENT_CONTEXT](): ClientContext {
+    return this.#context;
   }
 
   jobs(options?: Parameters<Client["jobs"]>[0]): AsyncIterable<JobInfo> {

@@ -11,6 +11,9 @@ import type { LeaseKeepAlive } from "./session/keepalive.js";
 import { RunningFunctions } from "./session/running-functions.js";
 import type { CallOptions } from "./types.js";
 
+/** The symbol is global, because a client may come from the test kit's copy of this package. */
+export const CLIENT_CONTEXT = Symbol.for("holdfast-client.client-context");
+
 export class ClientContext {
   readonly platform: Platform;
   readonly log: ClientLog;

@@ -2,33 +2,65 @@
  * A shared counter, stored in one key and updated with compare-and-swap. To allocate unique
  * numbers, use a sequence instead, which does not need to retry under contention.
  */
+import { invalid } from "../arguments.js";
 import { HoldfastError } from "../errors.js";
+import type { Entry } from "../kv/kv-types.js";
 import type { CallOptions, Client } from "../types.js";
+import { takeTurn } from "./turns.js";
 
 export interface Counter {
-  /** Returns the current value, which is initially 0. */
+  /**
+   * Returns the current value, which is initially 0. Rejects with `INVALID_PARAMETER` if the key
+   * contains anything other than a finite number.
+   */
   get(options?: CallOptions): Promise<number>;
-  /** Adds `delta` (default: 1) and resolves with the new value. */
+  /**
+   * Adds `delta` (default: 1) and resolves with the new value. Rejects with `INVALID_PARAMETER`,
+   * and changes nothing, unless `delta`, the stored value and the sum are finite numbers.
+   */
   add(delta?: number, options?: CallOptions): Promise<number>;
 }
 
 export function counter(hf: Client, name: string): Counter {
+  function numberIn(entry: Entry | null): number {
+    const text = entry?.value ?? "0";
+    // `Number` reads an empty text as 0.
+    if (text.trim() !== "" && Number.isFinite(Number(text))) return Number(text);
+    const found = JSON.stringify(text.slice(0, 40));
+    throw invalid("name", `the key of a counter, but ${name} contains ${found}`);
+  }
+
+  /** Resolves with the new value, or with null if another client updated the counter first. */
+  async function addTo(entry: Entry | null, delta: number, options?: CallOptions) {
+    const sum = numberIn(entry) + delta;
+    if (!Number.isFinite(sum)) throw invalid("delta", "small enough for a finite sum");
+    try {
+      const ifRevision = entry?.modRevision ?? "absent";
+      await hf.kv.put(name, String(sum), { ...options, ifRevision });
+      return sum;
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === "CONDITION_FAILED") return null;
+      throw error;
+    }
+  }
+
   return {
     async get(options) {
-      return Number((await hf.kv.get(name, options))?.value ?? 0);
+      return numberIn(await hf.kv.get(name, options));
     },
     async add(delta = 1, options) {
-      for (;;) {
-        const entry = await hf.kv.get(name, options);
-        const sum = Number(entry?.value ?? 0) + delta;
-        const ifRevision = entry?.modRevision ?? "absent";
-        try {
-          await hf.kv.put(name, String(sum), { ...options, ifRevision });
-          return sum;
-        } catch (error) {
-          // Another client updated the counter first, so retry.
-          if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
+      if (!Number.isFinite(delta)) throw invalid("delta", "a finite number");
+      const turn = await takeTurn(hf, name, options);
+      try {
+        for (let ofRead = turn.options; ; ofRead = options) {
+          const entry = await hf.kv.get(name, ofRead);
+          turn.progressed();
+          const sum = await addTo(entry, delta, options);
+          turn.progressed();
+          if (sum !== null) return sum;
         }
+      } finally {
+        turn.end();
       }
     },
   };

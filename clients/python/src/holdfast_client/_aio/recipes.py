@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Awaitable
+from contextlib import suppress
 from typing import TypeVar, Union
 
 from .._durations import Duration, ms_of
@@ -16,6 +17,7 @@ from .live import LiveMap
 from .records import Entry
 from .sequence import Sequence
 from .session import Session
+from .turns import take_turn
 from .waiting import finish_within
 
 T = TypeVar("T")
@@ -174,6 +176,11 @@ class Latch(_Recipe):
         await self._context.request("kv.delete", {"prefix": f"{self.name}/"}, timeout)
 
 
+def _is_finite(number: Number) -> bool:
+    # `math.isfinite` raises an error for an integer that no float can represent.
+    return isinstance(number, int) or math.isfinite(number)
+
+
 class Counter(_Recipe):
     """A shared counter in one key. For numbers that must never repeat, use a sequence."""
 
@@ -185,21 +192,26 @@ class Counter(_Recipe):
         """Adds `delta` atomically and returns the sum."""
         if not isinstance(delta, (int, float)) or not math.isfinite(delta):
             raise invalid("delta", "a finite number")
-        while True:
-            entry = await self._kv.get(self.name, timeout=timeout)
-            total = self._number(entry) + delta
-            unchanged = _unchanged(entry)
-            write = self._kv.put(self.name, str(total), if_revision=unchanged, timeout=timeout)
-            if await _applied(write):
-                return total
+        async with take_turn(self._context, self.name, self._context.timeout_ms(timeout)) as turn:
+            while True:
+                entry = await self._kv.get(self.name, timeout=max(turn.remaining_ms, 1) / 1000)
+                turn.progressed()
+                total = self._number(entry) + delta
+                if not _is_finite(total):
+                    raise invalid("delta", "small enough for a finite sum")
+                unchanged = _unchanged(entry)
+                write = self._kv.put(self.name, str(total), if_revision=unchanged, timeout=timeout)
+                is_applied = await _applied(write)
+                turn.progressed()
+                if is_applied:
+                    return total
 
     def _number(self, entry: Entry | None) -> Number:
         text = "0" if entry is None else entry.value
         for parse in (int, float):
-            try:
-                return parse(text)
-            except ValueError:
-                continue
+            with suppress(ValueError):
+                if _is_finite(number := parse(text)):
+                    return number
         raise invalid("name", f"the key of a counter, but {self.name} contains {text[:40]!r}")
 
 
