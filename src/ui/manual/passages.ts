@@ -45,11 +45,24 @@ const SYNONYMS = new Map(
   }).map(([word, term]) => [stemmer(word), stemmer(term)]),
 );
 
+/** The manual's name for a topic whose short name also begins or ends many other titles. */
+const TOPICS = new Map([
+  [stemmer("mutex"), "exclusive locks"],
+  [stemmer("election"), "leader election"],
+]);
+
+/** "CAs" are certificate authorities, whereas "CAS" is compare-and-swap. */
 const keywordsOf = (text: string): string[] =>
-  (text.toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? []).filter(word => !FILLERS.has(word));
+  (
+    text
+      .replace(/\bCAs\b/g, "CA")
+      .toLowerCase()
+      .match(/[\p{L}\p{N}]+/gu) ?? []
+  ).filter(word => !FILLERS.has(word));
 
 /** Reduces a word to its lower-case stem, so that "expired" finds "expiration". */
-export const termOf = (word: string): string => stemmer(word);
+export const termOf = (word: string): string =>
+  word.toLowerCase() === "cas" ? "cas" : stemmer(word);
 
 export async function indexPassages(passages: readonly Passage[]): Promise<Find> {
   const termsByWord = new Map<string, string>();
@@ -92,10 +105,12 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
     });
   };
   return query => {
-    // A passage gets the better of two scores. Their sum would favour passages with both words.
+    const topic = TOPICS.get(termOf(query.trim()));
+    // A passage gets the best of its scores. Their sum would favour passages with both words.
     const results = [
       ...search(query, askedTermOf),
       ...search(query, word => SYNONYMS.get(termOf(word)) ?? askedTermOf(word)),
+      ...(topic === undefined ? [] : search(topic, askedTermOf)),
     ].sort((a, b) => b.score - a.score);
     const matches = new Map<string, Match>();
     for (const { id, terms } of results) {
