@@ -156,6 +156,7 @@ export function figures(results: string): string {
 
 const HEADLINES = {
   "lock-cycle": "acquire and release a lock",
+  "etcd-mutex": "the same, with etcd's Go client on both systems",
   put: "write a key",
   get: "read a key, linearizable",
 };

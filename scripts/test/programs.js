@@ -178,6 +178,7 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   // The oldest JDK that the Java client supports, and the newest with long-term support.
   java17: jdk(17, 17),
   java25: jdk(25, 25),
+  jq: fromDebian("jq", "jq"),
   "kube-apiserver": fromConda("kube-apiserver", "kubernetes-server", "kubernetes"),
   kubectl: fromConda("kubectl", "kubernetes-client"),
   libfaketime: {

@@ -166,10 +166,10 @@ export const SUITES = [
     name: "examples",
     about: "the examples, and the code in the manual",
     files: e2e(
-      ...["example-", "guide-fencing.", "guide-go.", "guide-jobs."],
+      ...["example-", "guide-fencing.", "guide-go.", "guide-jobs.", "guide-keys."],
       ...["guide-queue-recipes.", "snippets.", "testing-kit."],
     ),
-    needs: ["python", "postgres", "redis", "go", "ruby"],
+    needs: ["python", "postgres", "redis", "go", "ruby", "jq"],
     covers: [
       "examples/",
       "docs/guides/",

@@ -69,6 +69,8 @@ describe("the manual's search", () => {
   test("has the answer to a question among the first three results", async () => {
     const find = await indexPassages(await passages());
     const QUORUM = "operating/troubleshooting.html#the-cluster-is-down-lost-quorum-no-leader";
+    const CAS_LOCK = "guides/keys.html#an-exclusive-lock-by-cas-with-prevexist";
+    const FAIR_LOCK = "guides/keys.html#a-fair-lock-queueing-with-sequenced-keys";
     for (const [question, answer] of [
       ["two nodes are down", QUORUM],
       ["lost quorum", QUORUM],
@@ -79,6 +81,16 @@ describe("the manual's search", () => {
       ],
       ["which Python versions are supported?", "reference/compatibility.html#supported-runtimes"],
       ["can I skip a version?", "operating/upgrades.html#skipping-versions"],
+      ["CAS", "guides/keys.html#compare-and-swap-cas"],
+      ["how do I update a key atomically?", "guides/keys.html#compare-and-swap-cas"],
+      ["prevExist", CAS_LOCK],
+      ["how do I take a lock with prevExist", CAS_LOCK],
+      ["mutex", "concepts/choosing-a-lock.html#exclusive-locks"],
+      ["how do I get a distributed mutex?", "concepts/choosing-a-lock.html#exclusive-locks"],
+      ["sequential key", "guides/keys.html#sequenced-keys"],
+      ["auto-sequenced keys for fair queueing", FAIR_LOCK],
+      ["election", "concepts/choosing-a-lock.html#leader-election"],
+      ["watch a prefix with curl", "guides/keys.html#watching-keys"],
       ["pause a queue", "guides/queues.html#pause-a-queue"],
       ["list waiting jobs", "guides/queues.html#listing-and-clearing-items"],
       ["add jobs in bulk", "guides/queues.html#pushing-a-batch"],

@@ -19,6 +19,7 @@ const PAGES = [
   "clients/typescript/README.md",
   "src/testing/README.md",
   "docs/concepts/choosing-a-lock.md",
+  "docs/guides/keys.md",
   "docs/guides/partitions.md",
   "docs/guides/queues.md",
   "docs/guides/sequences.md",

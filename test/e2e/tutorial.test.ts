@@ -1,27 +1,9 @@
 /** Types the commands of the tutorial into one shell, and checks what the page says about them. */
-import { spawn } from "node:child_process";
 import { expect, onTestFinished, test } from "vitest";
-import { ROOT } from "../tidy/repository.js";
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf } from "./harness/page-files.js";
+import { openShell } from "./harness/shell.js";
 import { until } from "./harness/until.js";
-
-/** Returns a function that runs commands in the same bash and reports their output and status. */
-function openShell(endpoints: string) {
-  const env = { ...process.env, HOLDFAST_ENDPOINTS: endpoints };
-  const shell = spawn("bash", [], { cwd: ROOT, env, detached: true });
-  onTestFinished(() => void process.kill(-(shell.pid as number), "SIGKILL"));
-  let printed = "";
-  shell.stdout.setEncoding("utf8").on("data", text => {
-    printed += text;
-  });
-  return async (commands: string) => {
-    printed = "";
-    shell.stdin.write(`{ ${commands}} </dev/null 2>&1; echo "<exit $?>"\n`);
-    await until(`the end of ${commands}`, async () => /<exit \d+>/.test(printed), 120_000);
-    return printed;
-  };
-}
 
 test("the commands of the tutorial have the results that it describes", async () => {
   const cluster = await Cluster.start(3);
@@ -51,6 +33,17 @@ test("the commands of the tutorial have the results that it describes", async ()
   expect(await next()).toContain("<exit 0>");
   expect(await next()).toMatch(/NOT_HELD.*<exit 1>/s);
   expect(await next()).toMatch(/^new result\n?<exit 0>/);
+
+  const candidates = async () => {
+    const { body } = await cluster.nodes[0]!.post("/v1/lock/inspect", { name: "scheduler" });
+    return Number(body.holderCount) + Number(body.waiterCount);
+  };
+  for (const count of [1, 2]) {
+    await next();
+    await until(`${count} candidates`, async () => (await candidates()) === count);
+  }
+  expect(await next()).toMatch(/^holds .*\n +value: 10\.0\.0\.1/m);
+  expect(await next()).toMatch(/^holds .*\n +value: 10\.0\.0\.2/m);
 
   expect(await next()).toContain("<exit 0>");
   expect(await next()).toBe('sending {"to":"ada"}\nsending {"to":"grace"}\n<exit 0>\n');
