@@ -67,6 +67,21 @@ func TestKeysEndWithTheirLease(t *testing.T) {
 	eventually(t, "the key is deleted", func() bool { return count() == 0 })
 }
 
+func TestAppendedKeysAreListedInOrder(t *testing.T) {
+	c, ctx, name := connect(t)
+	var keys []string
+	for _, option := range []PutOption{TTL(time.Hour), WithLease(must(c.Lease(ctx)))} {
+		key, revision, err := c.KV.Append(ctx, name, []byte("a"), option)
+		check(err)
+		wantEqual(t, "the revision", must(c.KV.Get(ctx, key)).CreateRevision, revision)
+		keys = append(keys, key)
+	}
+	records := must(c.KV.ListPage(ctx, name+"/", ListOptions{})).Records
+	wantEqual(t, "the keys", [2]string{records[0].Key, records[1].Key}, [2]string(keys))
+	_, _, err := c.KV.Append(ctx, name, nil, IfAbsent())
+	wantEqual(t, "the code with a condition", codeOf(err), "UNKNOWN_FIELD")
+}
+
 func TestLeaseIsReplacedAfterItsDeadline(t *testing.T) {
 	n := newFakeNode(t)
 	c, ctx := n.client(), testContext(t)
