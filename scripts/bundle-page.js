@@ -69,10 +69,11 @@ const withoutUnusedClasses = {
       : null,
 };
 
-/** The web UI neither pushes nor claims items, and does not turn discovery on. */
+/** The web UI neither pushes nor claims items, has no leases, and does not turn discovery on. */
 const STUBS = [
   { path: "/core/queue/json-codec.ts", name: "jsonCodec" },
   { path: "/core/connection/address-rules.ts", name: "parseDiscover" },
+  { path: "/core/session/close-leases.ts", name: "closeLeases" },
 ];
 
 /**
@@ -85,7 +86,10 @@ const withStubs = {
   transform: (code, id) => {
     const name = STUBS.find(({ path }) => id.endsWith(path))?.name;
     if (name === undefined) return null;
-    const rest = code.replace(new RegExp(`export (function|const) ${name}\\b`), "$1 unused");
+    const rest = code.replace(
+      new RegExp(`export (async function|function|const) ${name}\\b`),
+      "$1 unused",
+    );
     return `${rest}\nexport const ${name} = () => null;`;
   },
 };
