@@ -5,6 +5,7 @@
 import type { Client, Holder, LockInfo, LockSummary } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
 import type { Manner } from "./context.js";
+import type { RelatedKeys } from "./output/related-keys.js";
 import { textOf } from "./output/table.js";
 
 export const LAST_KNOWN: Manner = { showsLastKnown: true, inspects: true };
@@ -26,20 +27,24 @@ const summaryOf = (lock: WireLock): LockSummary => ({
   waiterCount: lock.waiterCount,
 });
 
+export type InspectedLock = LockInfo & { readonly relatedKeys?: RelatedKeys };
+
 export async function inspectLock(
   client: Client,
   name: string,
   isCurrent: boolean,
-): Promise<LockInfo> {
-  if (isCurrent) return client.lock(name).inspect();
-  const found = await client.call("lock.inspect", { name, ...consistencyOf(false) });
+): Promise<InspectedLock> {
+  const found = await client.call("lock.inspect", { name, ...consistencyOf(isCurrent) });
+  const { relatedKeys, quietForMs, lastKnown } = found;
   return {
     ...summaryOf(found),
     waiters: found.waiters.map(holderOf),
     recent: found.recent.map(one => ({ ...one, key: textOf(one.key) })),
     ignored: found.ignored.map(textOf),
+    ...(relatedKeys === undefined ? {} : { relatedKeys }),
+    ...(quietForMs === undefined ? {} : { quietForMs }),
     revision: found.revision,
-    ...(found.lastKnown === undefined ? {} : { lastKnown: found.lastKnown }),
+    ...(lastKnown === undefined ? {} : { lastKnown }),
   };
 }
 

@@ -57,7 +57,7 @@ export type Place =
 export const OVERVIEW: Place = { view: "overview" };
 
 export const listOf = (view: List, search = "", skip = 0): Place => ({ view, search, skip });
-/** Returns the view for a named resource. Elections use the lock view. */
+/** Returns the view for a named resource. Elections and keys use the lock view. */
 export const thing = (kind: string, name: Text): Place =>
   kind === "member" || kind === "cluster"
     ? listOf("members")

@@ -1,4 +1,4 @@
-/** The search field for locks, queues, jobs, sequences and clients. Pressing `/` focuses it. */
+/** The search field for locks, queues, jobs, sequences, keys and clients. Pressing `/` focuses it. */
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hasLeader, hf } from "./connection.js";
@@ -8,7 +8,7 @@ import { asText, shown } from "./words.js";
 
 type Match =
   | WireResultOf<"diagnosis.find">["matches"][number]
-  | { readonly kind: "client" | "sequence"; readonly name: string };
+  | { readonly kind: "client" | "sequence" | "key"; readonly name: string };
 
 const TYPED_MS = 120;
 const SEQUENCES_WITHIN_MS = 1_000;
@@ -31,7 +31,7 @@ async function findSequences(prefix: string, signal: AbortSignal): Promise<reado
 
 /** Finds names, followed by the owners of clients. */
 async function find(text: string, signal: AbortSignal): Promise<readonly Match[]> {
-  const [{ matches }, { clients }, sequences] = await Promise.all([
+  const [{ matches, hasRelatedKeys }, { clients }, sequences] = await Promise.all([
     hf().call("diagnosis.find", { text, limit: 8 }, { signal }),
     hf().call("client.list", { search: text, limit: 20 }, { signal }),
     findSequences(text, signal),
@@ -39,6 +39,9 @@ async function find(text: string, signal: AbortSignal): Promise<readonly Match[]
   const owners = [...new Set(clients.map(({ owner = "" }) => shown(owner)))];
   const named = owners.filter(owner => owner.toLowerCase().includes(text.toLowerCase()));
   return [
+    ...(hasRelatedKeys && !matches.some(({ name }) => name === text)
+      ? [{ kind: "key", name: text } as const]
+      : []),
     ...matches,
     ...sequences,
     ...named.slice(0, 4).map(name => ({ kind: "client", name }) as const),

@@ -13,7 +13,7 @@ let browser: Chromium;
 let hf: Client;
 let page: Page;
 
-const { press, shows, text, type } = userOf(() => page);
+const { hit, press, shows, text, type } = userOf(() => page);
 
 const open = (query: string): Promise<void> =>
   page.go(`${node.url}/ui${query}`, `document.querySelector("main") !== null`);
@@ -150,4 +150,21 @@ test("the chain of waits follows locks, but not an election", async () => {
   await open("?lock=build");
   await shows(".chain", "build is held by web3, which waits for deploy");
   expect(await page.evaluate(text(".chain"))).not.toContain("scheduler");
+});
+
+test("the search finds a key, whose view shows the leases and the order but no value", async () => {
+  const [name, value] = ["<b>line", "a secret"];
+  const lease = await leaseOf("<i>web4");
+  await hf.call("kv.put", { key: name, value, lease });
+  await hf.call("kv.txn", { success: [{ append: { prefix: name, value, ttlMs: 600_000 } }] });
+  await open("");
+  await type(".find input", name);
+  await shows("#found", `${name}key`);
+  await hit("Enter");
+  await shows("main table", `${name}${lease} <i>web4`);
+  await shows("main", "1 sequenced key");
+  const shown = await page.evaluate<string>(text("main"));
+  expect(shown).toMatch(/1 <b>line\/\d{20}\w+ \d+ min/);
+  expect(shown).toContain("holdfast lock does not wait for this key.");
+  expect(shown).not.toContain(value);
 });

@@ -108,6 +108,42 @@ describe("who", () => {
     expect(out).toMatch(/^who\/never is free\n\nNo lock, .* has this name\. .*\n$/);
   });
 
+  test("and why describe a lock by compare-and-swap and a line of sequenced keys", async () => {
+    const v2 = (method: string, path: string) =>
+      fetch(`${endpoint()}/v2/keys/${path}`, {
+        method,
+        body: new URLSearchParams({ value: "a secret", ttl: "120" }),
+      });
+    await v2("PUT", "cas?prevExist=false");
+    await v2("POST", "line");
+    await v2("POST", "line");
+    const results = await Promise.all([
+      run("who", "/cas"),
+      run("why", "/cas"),
+      run("who", "line/"),
+      run("why", "line/"),
+      run("who", "/cas", "--json"),
+    ]);
+    for (const { code, out } of results) {
+      expect(code).toBe(1);
+      expect(out).not.toMatch(/secret|never used/);
+    }
+    const [whoKey, whyKey, whoLine, whyLine, json] = results.map(({ out }) => out);
+    expect(whoKey).toMatch(
+      /^\/cas is a key; the lock \/cas is free\n\nKEY .*\n\/cas +\w+ +2 min +\d.*\nholdfast lock does not wait for this key\.\n$/,
+    );
+    expect(whyKey).toMatch(/^\/cas: This name is a key with lease /);
+    expect(whoLine).toMatch(/^\/line is a directory of 2 sequenced keys; /);
+    for (const out of [whoLine, whyLine])
+      expect(out).toMatch(/\n1st +\/line\/\d{20} .*\n2nd +\/line\/\d{20} /);
+    expect(JSON.parse(json ?? "")).toMatchObject({
+      holderCount: 0,
+      uses: [],
+      similar: [],
+      relatedKeys: { exact: { key: "/cas", ttlMs: 120_000 } },
+    });
+  });
+
   test("shows the claimed runs of a job, by their ticks", async () => {
     const once = (...more: string[]) => start("once", "who/job", "--every", "24h", ...more);
     const run1 = once(

@@ -13,10 +13,11 @@ import {
 } from "holdfast-client";
 import { formatDuration, ordinal, plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../context.js";
-import { inspectLock, LAST_KNOWN } from "../last-known.js";
+import { type InspectedLock, inspectLock, LAST_KNOWN } from "../last-known.js";
 import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName, isInLockDelay } from "../output/holders.js";
 import { describeLookalike } from "../output/lookalikes.js";
+import { isSequencedIn, keySections } from "../output/related-keys.js";
 import { printable, table, tableRows, terminalColumns } from "../output/table.js";
 import { painted, wrap } from "../output/terminal.js";
 import { action, clusterCommand } from "../program.js";
@@ -195,7 +196,8 @@ function describePast({ recent }: LockInfo): string {
   return `\n\n${table(["ENDED", "TOKEN", "HELD FOR", "OWNER", "REASON"], rows, { isWhole: true })}`;
 }
 
-function describeIgnored({ ignored }: LockInfo): string {
+function describeIgnored({ ignored: all, relatedKeys = {} }: InspectedLock): string {
+  const ignored = all.filter(key => !isSequencedIn(relatedKeys, key));
   if (ignored.length === 0) return "";
   const keys = ignored
     .slice(0, SHOWN)
@@ -209,20 +211,28 @@ function describeIgnored({ ignored }: LockInfo): string {
  * Formats the lock as text. `leader` contains the value that the first holder has published, if
  * any.
  */
-export function describeLock(info: LockInfo, leader: Leader | null): string {
+export function describeLock(info: InspectedLock, leader: Leader | null): string {
   const [first] = info.holders;
   const proclaims = leader !== null && leader.key === first?.key ? leader.value : "";
-  return (
-    headline(info) + describeQueue(info, proclaims) + describePast(info) + describeIgnored(info)
-  );
+  const sections = keySections(info.relatedKeys);
+  // A first line that only says "free" would mislead an operator whose program locks by key.
+  const leading = info.holderCount + info.waiterCount === 0 ? sections.shift() : undefined;
+  const top =
+    leading === undefined
+      ? headline(info) + describeQueue(info, proclaims)
+      : `${leading.heading}; the lock ${headline(info)}\n\n${leading.body}`;
+  const keys = sections.map(({ heading, body }) => `\n\n${heading}:\n${body}`).join("");
+  return top + keys + describePast(info) + describeIgnored(info);
 }
 
 const HELP = `
 If NAME is a scheduled job, its runs in progress are listed. Each run has
 its own lock, whose name you can also pass to this command.
+If NAME is a key or a directory of sequenced keys, those keys are listed with
+their leases, but without their values.
 Times are measured in cluster time, which stops while there is no leader.
 Exit codes: 0 the lock is held; 1 it is free, even if a run of the job is in
-progress.`;
+progress or a key has this name.`;
 
 export function who(): Command {
   const command = clusterCommand(
@@ -243,7 +253,7 @@ export function who(): Command {
 async function showNow(context: Context, name: string): Promise<number> {
   const { client, json, print, printJson, say } = context;
   const [info, leader] = await Promise.all([
-    client.lock(name).inspect(),
+    inspectLock(client, name, true),
     client.election(name).leader(),
   ]);
   const runs = await runsOf(client, info);
@@ -256,8 +266,8 @@ async function showNow(context: Context, name: string): Promise<number> {
   if (json) printJson({ ...info, ...beside });
   else {
     const last = info.holderCount === 0 ? await describeLastRun(client, name) : "";
-    const lock = unused === null ? describeLock(info, leader) : describeUses(name, unused);
-    print(lock + describeRuns(runs) + last);
+    const uses = unused === null ? "" : describeUses(info, unused);
+    print(describeLock(info, leader) + uses + describeRuns(runs) + last);
   }
   const twin = await describeLookalike(client, name);
   if (twin !== "") say(twin);
@@ -290,15 +300,17 @@ async function otherUses(client: Client, name: string): Promise<Explained | null
   }
 }
 
-/** Reports that the lock is free, and then lists any other resources with the same name. */
-function describeUses(name: string, { answer, uses }: Explained): string {
+/** Lists any other resources with the name of an unused lock. */
+function describeUses({ name, relatedKeys }: InspectedLock, { answer, uses }: Explained): string {
   const shown = printable(name);
-  if (uses.length === 0) return `${shown} is free\n\n${wrap(printable(answer), terminalColumns())}`;
+  // The answer would repeat the description of the keys.
+  if (uses.length === 0 && relatedKeys === undefined)
+    return `\n\n${wrap(printable(answer), terminalColumns())}`;
   // Leave out jobs, because a job's last run is shown separately.
   const others = uses.filter(({ kind }) => kind !== "job");
   const states = others.map(({ kind, state }) => {
     const text = `${shown} is a ${kind === "partitions" ? "partition set" : kind}: ${printable(state)}`;
     return `\n\n${wrap(text, terminalColumns())}`;
   });
-  return `${shown} is free${states.join("")}`;
+  return states.join("");
 }

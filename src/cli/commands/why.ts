@@ -7,6 +7,7 @@ import { type CommonOptions, type Context, withContext } from "../context.js";
 import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet } from "../output/holders.js";
 import { answeringUrl, manualLinks } from "../output/manual-links.js";
+import { sequencedTable } from "../output/related-keys.js";
 import { printable, terminalColumns, textOf } from "../output/table.js";
 import { type Colour, painted, wrap } from "../output/terminal.js";
 import { hasTlsOptions } from "../password.js";
@@ -157,8 +158,10 @@ async function explain(context: Context, options: CommonOptions, name: string): 
     printable(`${subject}: ${found.answer}${declared.join("")}`),
     terminalColumns(),
   );
+  const sequenced = found.relatedKeys?.sequenced;
+  const order = sequenced === undefined ? "" : `\n\n${sequencedTable(sequenced)}`;
   if (json) printJson(found);
-  else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command));
+  else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command) + order);
   await referToManual(context, options, found.findings);
   return found.needsPerson || found.uses.length === 0 ? EXIT.negative : EXIT.done;
 }
@@ -180,9 +183,11 @@ async function listPast(context: Context, name: string | undefined): Promise<num
 
 const HELP = `
 NAME is a lock, an election, a work queue, a scheduled job or a partition set.
+If NAME is a key or a directory of sequenced keys, their leases are shown.
 The output suggests which command to run next. If no endpoint has a quorum, the
 diagnosis is based on the last known state of one node.
-Exit codes: 0 no problem was found; 1 there is a problem or the name is unknown.
+Exit codes: 0 no problem was found; 1 there is a problem, or the name is unknown
+or belongs only to keys.
 Notices do not count as problems, because they may be temporary or intended.
 Neither do muted findings; see holdfast mute and holdfast expect.
 The web UI shows the same findings at /ui on any client URL, and the manual

@@ -14,6 +14,7 @@ import {
   text,
 } from "./fields.js";
 import { Restore } from "./recovery.js";
+import { RelatedKeys } from "./related-keys.js";
 
 /** A lock's name for display. Only the fields in `BYTE_FIELDS` can carry arbitrary bytes. */
 const lockName = (description: string) =>
@@ -323,6 +324,7 @@ export const DiagnosisExplainResult = record({
         "Present if the lock has waiters and its first holder is itself waiting. The chain starts with this lock, and has up to five steps. It omits waits for elections, partitions and permanent locks.",
     }),
   ),
+  relatedKeys: Type.Optional(RelatedKeys),
   lastKnown: Type.Optional(LastKnown),
 });
 
@@ -334,6 +336,9 @@ export const DiagnosisFindResult = record({
   matches: Type.Array(Match, {
     description: "The matches. Names that begin with the text come first.",
   }),
+  hasRelatedKeys: Type.Optional(
+    flag("True if the text is a name for which `lock.inspect` returns `relatedKeys`."),
+  ),
   more: flag("Whether more results are available."),
 });
 

@@ -35,6 +35,7 @@ import {
   WaitMs,
 } from "./fields.js";
 import { GUARDED, LINED, RELEASED } from "./operation-errors.js";
+import { RelatedKeys } from "./related-keys.js";
 import { acquireRule } from "./rules.js";
 
 /** The parameters of every request that may wait, including election campaigns. */
@@ -195,7 +196,10 @@ export const LockInspectResult = record({
   waiters: Type.Array(Holder, { description: "The first waiting requests, in order." }),
   waiterCount: count("The number of waiting requests."),
   recent: Type.Array(Transition, { description: "The last grants that ended, newest first." }),
-  ignored: Type.Array(bytes("A key under the lock's name that is not a lock request.")),
+  ignored: Type.Array(bytes("A key under the lock's name that is not a lock request."), {
+    description: "Empty unless the caller may read all keys under the lock's name.",
+  }),
+  relatedKeys: Type.Optional(RelatedKeys),
   quietForMs: Type.Optional(
     count("How much longer the cluster will not grant locks, after a restore from a backup."),
   ),

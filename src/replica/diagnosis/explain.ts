@@ -14,6 +14,7 @@ import {
   viewWorkQueue,
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../features/leases/lease-clock.js";
+import { findRelatedKeys, withRemainingTtls } from "../features/locks/related-keys.js";
 import { type Blocker, findBlockers } from "./blockers.js";
 import {
   byUrgency,
@@ -27,6 +28,7 @@ import { presented } from "./findings/presentation.js";
 import { shownText } from "./findings/words.js";
 import { examineJob } from "./jobs/examine-job.js";
 import { jobUse } from "./jobs/job-use.js";
+import { keysText } from "./key-texts.js";
 import { crashLoop } from "./locks/crash-loop.js";
 import { deadlockFinding } from "./locks/deadlocks.js";
 import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
@@ -54,13 +56,13 @@ export interface ExplainSources {
 export interface Question {
   readonly name: string;
   readonly diagnosed: Survey;
-  /** The holder's last keep-alive, by lease. */
+  /** The last keep-alives of the holder and of the related keys, by lease. */
   readonly lastKeepAlives: ReadonlyMap<string, LastKeepAlive>;
   readonly sees: Sees;
 }
 
 export function explain(core: ExplainSources, question: Question): Explained {
-  const { name, diagnosed, sees } = question;
+  const { name, diagnosed, lastKeepAlives, sees } = question;
   const { machine } = core;
   const moment = core.diagnosis.moment();
   const ofCluster = core.diagnosis.withMutes(core.diagnosis.clusterFindings(sees));
@@ -78,6 +80,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
     blockers[0] !== undefined && (worst === undefined || worst.code === "wait-long")
       ? waitsItself(moment, blockers[0])
       : null;
+  const relatedKeys = withRemainingTtls(findRelatedKeys(machine.state, name, sees), lastKeepAlives);
   const said = [
     quietForMs === 0
       ? ""
@@ -93,8 +96,9 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? usesText(uses)
       : "",
     chain?.cause ?? "",
+    relatedKeys === undefined ? "" : keysText(moment.bytes, name, relatedKeys, uses.length > 0),
     exhausted === undefined ? "" : `${exhausted.summary} Run holdfast why for the cause.`,
-    uses.length === 0 ? unusedText(moment, similar) : "",
+    uses.length === 0 ? unusedText(moment, similar, relatedKeys !== undefined) : "",
   ];
   // An action in progress takes precedence over the lock that the holder is waiting for.
   const first = worst?.pending === undefined ? chain?.command : undefined;
@@ -109,6 +113,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
     findings,
     similar,
     ...(blockers.length === 0 ? {} : { blockers }),
+    ...(relatedKeys === undefined ? {} : { relatedKeys }),
   };
 }
 
@@ -228,10 +233,13 @@ function waitsItself(moment: Moment, { waitsFor }: Blocker): Pick<Finding, "caus
   return { cause, ...command(moment, "why", name) };
 }
 
-function unusedText({ bytes }: Moment, similar: Explained["similar"]): string {
+function unusedText({ bytes }: Moment, similar: Explained["similar"], hasKeys: boolean): string {
   const names = similar.map(({ kind, name }) => `${shownText(bytes, name)} (${kind})`).join(", ");
   const alike = names === "" ? "" : ` Similar names: ${names}.`;
-  return `No lock, election, queue, job or partition set has this name. The name was never used, or was last used too long ago to be remembered.${alike}`;
+  const never = hasKeys
+    ? ""
+    : " The name was never used, or was last used too long ago to be remembered.";
+  return `No lock, election, queue, job or partition set has this name.${never}${alike}`;
 }
 
 function nextCommand(

@@ -2,6 +2,7 @@
 
 import { formatNodeId } from "../../base/ids.js";
 import { lockFacts } from "../../state/index.js";
+import { findRelatedKeys, leasesOfKeys } from "../features/locks/related-keys.js";
 import { restoreView } from "../features/recovery/operations.js";
 import { type Handler, writing } from "../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../kernel/calls/operation.js";
@@ -83,17 +84,26 @@ export const explainName: Handler<"diagnosis.explain"> = (call, { name }) =>
     );
   });
 
-function leasesOf({ core }: AnyCall, name: string): string[] {
-  const { holder } = lockFacts(core.machine.state, name);
-  return holder === undefined ? [] : [holder.lease];
+function leasesOf(call: AnyCall, name: string): string[] {
+  const { state } = call.core.machine;
+  const { holder } = lockFacts(state, name);
+  const ofKeys = leasesOfKeys(findRelatedKeys(state, name, seenBy(call)));
+  return holder === undefined ? ofKeys : [holder.lease, ...ofKeys];
 }
 
 export const find: Handler<"diagnosis.find"> = (call, { text, limit = DEFAULT_MATCHES }) =>
   withSurvey(call, diagnosed => {
     const { state } = call.core.machine;
-    const found = findNames(state, diagnosed, text, limit + 1, seenBy(call));
+    const sees = seenBy(call);
+    const found = findNames(state, diagnosed, text, limit + 1, sees);
     const matches = found.slice(0, limit).map(one => ({ ...one, ...descriptionOf(state, one) }));
-    call.succeed({ matches, more: found.length > limit });
+    const hasRelatedKeys =
+      sees({ kind: "lock", name: text }) && findRelatedKeys(state, text, sees) !== undefined;
+    call.succeed({
+      matches,
+      ...(hasRelatedKeys ? { hasRelatedKeys } : {}),
+      more: found.length > limit,
+    });
   });
 
 export const history: Handler<"diagnosis.history"> = (call, { name, limit = DEFAULT_SHOWN }) =>

@@ -16,6 +16,7 @@ import { LockActivity } from "./activity.js";
 import { Blocking } from "./blocking.js";
 import { isSilent } from "./locks.js";
 import { PastHolders } from "./past-holders.js";
+import { RelatedKeys } from "./related-keys.js";
 import { DeclareButton, Explained, Title } from "./title.js";
 
 type Lock = WireResultOf<"lock.inspect">;
@@ -167,8 +168,10 @@ const Waiting = ({ waiters, waiterCount }: Lock) => (
 const LockBody = ({ lock }: { readonly lock: Lock }) => {
   const { name, holders, holderCount, waiters, rule } = lock;
   const kind = rule.kind === "semaphore" ? ` (${holderCount} of ${rule.permits ?? "?"})` : "";
+  const keys = <RelatedKeys {...lock.relatedKeys} />;
   return (
     <>
+      {holderCount === 0 && keys}
       <Card
         title={holderCount > 1 || kind !== "" ? `Holders${kind}` : "Holder"}
         aside={
@@ -191,6 +194,7 @@ const LockBody = ({ lock }: { readonly lock: Lock }) => {
         ))}
       </Card>
       <Waiting {...lock} />
+      {holderCount > 0 && keys}
       <LockActivity name={name} />
       <PastHolders lock={lock} />
     </>

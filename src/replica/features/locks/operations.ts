@@ -52,6 +52,7 @@ import { withRemaining } from "../leases/operations.js";
 import { acquire, awaitRequest } from "./acquire-operations.js";
 import { breakGrant } from "./break.js";
 import { currentLock, foldSets, type ListEntry, summarizeSet } from "./folded-sets.js";
+import { findRelatedKeys, leasesOfKeys, withRemainingTtls } from "./related-keys.js";
 
 export const release = writing<"lock.release">(releaseCommand, result =>
   result.kind === "released" ? releasedResult(result) : null,
@@ -162,7 +163,12 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
     const now = core.clusterNowMs();
     const quietForMs = core.quietForMs();
     const requests = [...queue.holders, ...queue.waiters];
-    withLastKeepAlives(core, requests, requests.length, lastKeepAlives =>
+    const sees = seenBy(call);
+    const related = findRelatedKeys(core.machine.state, name, sees);
+    // The permission to see a lock does not extend to the names of other keys.
+    const ignored = sees({ kind: "prefix", name: `${name}/` }) ? queue.ignored : [];
+    const leases = [...leasesOf(requests), ...leasesOfKeys(related)];
+    const respond = (lastKeepAlives: KeepAliveReport): void =>
       call.succeed({
         name,
         rule: { ...queue.rule },
@@ -171,12 +177,13 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
         waiters: holdersOf(core, queue.waiters, lastKeepAlives),
         waiterCount: queue.waiterCount,
         recent: queue.recent.map(past => transitionOf(past, now)),
-        ignored: queue.ignored,
+        ignored,
+        ...given({ relatedKeys: withRemainingTtls(related, lastKeepAlives) }),
         ...(quietForMs === 0 ? {} : { quietForMs }),
         ...core.diagnosis.lastKnown(),
         revision,
-      }),
-    );
+      });
+    core.lastKeepAlives.of(leases, respond, requests.length);
   };
   withState(call, params, read, isLongListing(params));
 };
@@ -186,18 +193,8 @@ type KeepAliveReport = ReadonlyMap<string, LastKeepAlive>;
 /** The maximum number of clients whose last keep-alive is requested from the leader. */
 const MAX_LAST_KEEP_ALIVES = 200;
 
-function withLastKeepAlives(
-  { lastKeepAlives }: ReplicaCore,
-  requests: readonly LockRequestView[],
-  rows: number,
-  use: (lastKeepAlives: KeepAliveReport) => void,
-): void {
-  lastKeepAlives.of(
-    requests.slice(0, MAX_LAST_KEEP_ALIVES).map(({ lease }) => lease),
-    use,
-    rows,
-  );
-}
+const leasesOf = (requests: readonly LockRequestView[]): string[] =>
+  requests.slice(0, MAX_LAST_KEEP_ALIVES).map(({ lease }) => lease);
 
 export const list: Handler<"lock.list"> = (call, params) => {
   const { core } = call;
@@ -253,11 +250,12 @@ function answerList(
     call.succeed({ locks, ...page, ...core.diagnosis.lastKnown(), revision });
   };
   const rows = queues.reduce((sum, queue) => sum + queue.holders.length, 0);
-  withLastKeepAlives(core, holders, rows, lastKeepAlives => {
+  const reported = (lastKeepAlives: KeepAliveReport): void => {
     // Building a long response takes as long as reading the page, so it is a step of its own.
     if (queues.length <= DEFAULT_SHOWN) respond(lastKeepAlives);
     else withState(call, { consistency: "serializable" }, () => respond(lastKeepAlives), true);
-  });
+  };
+  core.lastKeepAlives.of(leasesOf(holders), reported, rows);
 }
 
 function waitingOf(core: ReplicaCore, { name, waiterCount }: ListedQueue) {

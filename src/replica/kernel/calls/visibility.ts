@@ -32,6 +32,8 @@ export function seenBy(call: Asking): Sees {
   if (isRefusal(permissions)) return () => false;
   return ({ kind, name }) => {
     if (kind === "user") return permissions.sees(name) === null;
+    if (kind === "key") return permissions.read({ key: name }) === null;
+    if (kind === "lease") return permissions.lease(name) === null;
     if (kind === "prefix")
       return permissions.span(NEED.read, { from: name, to: prefixEnd(name) }) === null;
     return kind === "cluster" || kind === "member" || permissions.name(NEED.see, name) === null;
