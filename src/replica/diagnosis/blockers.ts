@@ -38,7 +38,7 @@ function findStep(state: ReadonlyState, nowMs: number, name: string, sees: Sees)
   if (holder === undefined || waiterCount === 0) return null;
   const { actor, owner } = holder.request;
   const awaited = holdingsOf(state, holder.lease, MAX_REQUESTS)
-    // Tasks that share a lease may take turns at this lock itself.
+    // A wait for this lock itself is no step to another lock; see `locks/own-wait.ts`.
     .filter(one => !one.isHeld && one.name !== name && one.request?.request.actor === actor)
     .filter(one => !isJudgedAsSet(state, one.name))
     .filter(one => !hasStandbys(state, lockFacts(state, one.name)));

@@ -32,6 +32,7 @@ import { keysText } from "./key-texts.js";
 import { crashLoop } from "./locks/crash-loop.js";
 import { deadlockFinding } from "./locks/deadlocks.js";
 import { lockFinding, missingHolder, restoredHolder, silentHolder } from "./locks/lock-findings.js";
+import { ownWaitText } from "./locks/own-wait.js";
 import { similarNames } from "./names.js";
 import { examineSet, isJudgedAsSet } from "./partitions/set-findings.js";
 import { failingWorker } from "./queues/failing-worker.js";
@@ -96,6 +97,8 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? usesText(uses)
       : "",
     chain?.cause ?? "",
+    // This finding already describes the holder's own wait.
+    worst?.code === "wait-long" ? "" : nestedReaderText(machine.state, moment, name),
     relatedKeys === undefined ? "" : keysText(moment.bytes, name, relatedKeys, uses.length > 0),
     exhausted === undefined ? "" : `${exhausted.summary} Run holdfast why for the cause.`,
     uses.length === 0 ? unusedText(moment, similar, relatedKeys !== undefined) : "",
@@ -231,6 +234,12 @@ function waitsItself(moment: Moment, { waitsFor }: Blocker): Pick<Finding, "caus
   const { name, waitingMs } = waitsFor;
   const cause = `The holder has itself been waiting for ${shownText(moment.bytes, name)} for ${formatDuration(waitingMs)}.`;
   return { cause, ...command(moment, "why", name) };
+}
+
+/** Tasks that share a lease often take turns at an exclusive lock, which is not worth a remark. */
+function nestedReaderText(state: ReadonlyState, moment: Moment, name: string): string {
+  const facts = lockFacts(state, name);
+  return facts.holder?.request.mode === "shared" ? ownWaitText(state, moment, facts) : "";
 }
 
 function unusedText({ bytes }: Moment, similar: Explained["similar"], hasKeys: boolean): string {

@@ -21,6 +21,7 @@ import type { Finding, Moment, Sees } from "../findings/finding.js";
 import { nextStep } from "../findings/next-step.js";
 import { ownerText, shownText } from "../findings/words.js";
 import { isElection, named, subject, waitOf } from "./lock-findings.js";
+import { clientOf } from "./own-wait.js";
 
 const STILL_MS = 60_000;
 /** The number of holders, and of waiters, that are examined for each lock. */
@@ -51,8 +52,6 @@ class Vertex {
     this.blockers++;
   }
 }
-
-const clientOf = ({ lease, request }: ActiveRequest): string => `${lease} ${request.actor}`;
 
 /** Whether the lock's waiters are standbys, which do other work while they wait. */
 export const hasStandbys = (state: ReadonlyState, facts: LockFacts): boolean =>

@@ -15,6 +15,7 @@ import { command, type Finding, type Moment, quotedCommand } from "../findings/f
 import { type FirstStep, nextStep } from "../findings/next-step.js";
 import { MIN_OVERDUE_MS, type Overdue, overdue } from "../findings/overdue.js";
 import { ownerText, shownText, waitersText } from "../findings/words.js";
+import { ownWaitText } from "./own-wait.js";
 
 const MINUTE = 60_000;
 /** How long a holder's progress may stay unchanged, with and without waiting requests. */
@@ -175,11 +176,12 @@ function longHold(
   if (late === null) return null;
   const { waits, who, ...about } = subject(moment, facts);
   const declare = late.basis === "declared" ? "" : facts.waiterCount > 0 ? STANDBYS : NORMAL;
+  const ownWait = ownWaitText(state, moment, facts);
   return {
     ...about,
     code: facts.waiterCount > 0 ? "wait-long" : "hold-long",
     severity: late.severity,
-    cause: `${who} has held the lock for ${formatDuration(heldMs)}${late.norm}.${waits}`,
+    cause: `${who} has held the lock for ${formatDuration(heldMs)}${late.norm}.${waits}${ownWait === "" ? "" : ` ${ownWait}`}`,
     sinceMs: heldMs,
     ...nextStep(moment, facts.holder, { ...ASK, advice: ASK.advice + declare }),
   };
