@@ -36,6 +36,9 @@ final class Call implements AutoCloseable {
               + "|preview|output|groups|tenants|items|explain|find|history|expectations|mutes|releases)"
               + "|(live|activity)\\.\\w+");
 
+  /** A stream changes nothing, so it is retried like a read. */
+  static final Set<String> STREAMS = Set.of("watch.start", "election.observe", "partition.observe");
+
   /** Apart from the reads, the cluster does not deduplicate these operations. */
   static final Pattern SENT_ONCE = Pattern.compile("(cluster|auth|user|role|token)\\.\\w+");
 
@@ -95,7 +98,7 @@ final class Call implements AutoCloseable {
     this.patienceMs = patienceMs;
     this.transport = transport;
     this.operation = operation;
-    this.isRead = READ.matcher(operation).matches();
+    this.isRead = READ.matcher(operation).matches() || STREAMS.contains(operation);
     this.isSentOnce = !isRead && SENT_ONCE.matcher(operation).matches();
     this.lane = isRead || isSentOnce ? null : transport.takeLane();
     this.path = nextPath();
@@ -259,7 +262,16 @@ final class Call implements AutoCloseable {
     boolean couldHaveApplied = mayHaveApplied;
     boolean couldHaveReachedNode = mayHaveReachedNode;
     proxyStatus = 0;
-    HttpResponse response = exchange(node, body, timeoutMs);
+    return resultOf(node, exchange(node, body, timeoutMs), couldHaveApplied, couldHaveReachedNode);
+  }
+
+  /** Returns the result of a read that an {@link EventStream} has sent, or throws its error. */
+  Fields resultOf(Node node, HttpResponse response) {
+    return resultOf(node, response, false, false);
+  }
+
+  private Fields resultOf(
+      Node node, HttpResponse response, boolean couldHaveApplied, boolean couldHaveReachedNode) {
     Object json;
     try {
       json = Json.read(response.body());
@@ -299,7 +311,7 @@ final class Call implements AutoCloseable {
     throw rejection(node, error, response.asksToRetry());
   }
 
-  private HoldfastException rejection(Node node, Fields error, boolean asksToRetry) {
+  HoldfastException rejection(Node node, Fields error, boolean asksToRetry) {
     String code = error.text("code");
     if (code.equals("UNKNOWN_FIELD")
         && lane != null
@@ -362,15 +374,7 @@ final class Call implements AutoCloseable {
       // A node that has responded on other connections meanwhile is only busy, and new handshakes
       // would add to its load.
       route.broke(node, hasTimedOut.get() ? timeoutMs : 0);
-      if (hasTimedOut.get()) {
-        timeouts++;
-        throw temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
-      }
-      String advice =
-          e instanceof SSLException
-              ? " (check the endpoint's scheme and host name, HOLDFAST_CACERT and HOLDFAST_CERT)"
-              : "";
-      throw temporary(node.toString(), e + advice, e);
+      throw hasTimedOut.get() ? timedOut(node, timeoutMs) : disconnected(node, e);
     } finally {
       connection = null;
       timer.cancel();
@@ -389,7 +393,20 @@ final class Call implements AutoCloseable {
     }
   }
 
-  private HoldfastException temporary(String where, String problem, Throwable cause) {
+  HoldfastException timedOut(Node node, long timeoutMs) {
+    timeouts++;
+    return temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
+  }
+
+  HoldfastException disconnected(Node node, IOException cause) {
+    String advice =
+        cause instanceof SSLException
+            ? " (check the endpoint's scheme and host name, HOLDFAST_CACERT and HOLDFAST_CERT)"
+            : "";
+    return temporary(node.toString(), cause + advice, cause);
+  }
+
+  HoldfastException temporary(String where, String problem, Throwable cause) {
     problems.put(where, problem);
     return failure("UNAVAILABLE", where + ": " + problem, cause).asTemporary();
   }
@@ -399,7 +416,7 @@ final class Call implements AutoCloseable {
     return e.details().containsKey("isHeld") || e.details().containsKey("quietForMs");
   }
 
-  private HoldfastException gaveUp(HoldfastException last) {
+  HoldfastException gaveUp(HoldfastException last) {
     if (awaitsRecovery(last)) {
       return last;
     }

@@ -24,6 +24,7 @@ final class Core {
   final Transport transport;
   final Renewer renewer;
   final ThreadHolds threadHolds = new ThreadHolds();
+  final Set<Watch<?>> watches = ConcurrentHashMap.newKeySet();
 
   /** Until this time, starting a job's worker assumes that the cluster is unavailable. */
   volatile long outageUntilMs;
@@ -146,6 +147,7 @@ final class Core {
       reportUnreleased(held, waiting, revokeAll());
     } finally {
       transport.close();
+      watches.forEach(Watch::close);
       threads.close();
       closed.countDown();
     }

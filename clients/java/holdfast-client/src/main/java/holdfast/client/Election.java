@@ -2,6 +2,7 @@ package holdfast.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
@@ -15,6 +16,14 @@ public final class Election {
    * @param owner who the leader says it is
    */
   public record Leader(String value, long token, String owner) {}
+
+  /**
+   * The state of the election after a change.
+   *
+   * @param leader empty if there is no leader
+   * @param revision the revision at which the election had this state
+   */
+  public record Change(Optional<Leader> leader, long revision) {}
 
   private final Core core;
   private final String name;
@@ -49,7 +58,22 @@ public final class Election {
 
   /** Returns the current leader, if there is one. */
   public Optional<Leader> leader() {
-    Fields response = core.transport.call("election.leader", Fields.of("name", name));
+    return leaderOf(core.transport.call("election.leader", Fields.of("name", name)));
+  }
+
+  /**
+   * Follows the leader without campaigning. The watch begins with the current state, and then
+   * reports each new leader, value and vacancy. If changes have left the history, it begins again
+   * with the current state, so it can repeat a leader.
+   */
+  public Watch<Change> observe() {
+    return Watch.start(
+        core,
+        Subscription.toElection(core.transport, name),
+        event -> List.of(new Change(leaderOf(event), event.number("revision"))));
+  }
+
+  private static Optional<Leader> leaderOf(Fields response) {
     if (!response.has("leader")) {
       return Optional.empty();
     }

@@ -16,7 +16,7 @@ import java.util.regex.Pattern;
  */
 public final class Holdfast implements AutoCloseable {
   private static final Pattern OPERATION = Pattern.compile("[a-z]+\\.[a-z]+");
-  static final Set<String> STREAMS = Set.of("watch.start", "election.observe", "partition.observe");
+  static final Set<String> STREAMS = Call.STREAMS;
 
   /** These operations wait without {@code waitMs}. A repeated request continues the same wait. */
   private static final Set<String> BLOCKING = Set.of("lock.break", "lock.wait");
@@ -87,7 +87,7 @@ public final class Holdfast implements AutoCloseable {
 
   /** Returns the key-value store. */
   public KeyValueStore kv() {
-    return new KeyValueStore(core.transport);
+    return new KeyValueStore(core);
   }
 
   /**

@@ -67,6 +67,27 @@ final class HttpConnection {
   /** {@code authorization} and {@code knownLease} may be null. */
   HttpResponse post(String path, String authorization, String knownLease, byte[] body)
       throws IOException {
+    try {
+      out.write(request(path, authorization, knownLease, body));
+    } catch (IOException e) {
+      return earlyRejection(e);
+    }
+    HttpResponse response = HttpResponse.read(in);
+    idleSinceMs = Clock.now();
+    return response;
+  }
+
+  /** Like {@link #post}, but leaves the body of the response in {@link #input}. */
+  HttpResponse.Head begin(String path, String authorization, byte[] body) throws IOException {
+    out.write(request(path, authorization, null, body));
+    return HttpResponse.head(in);
+  }
+
+  InputStream input() {
+    return in;
+  }
+
+  private byte[] request(String path, String authorization, String knownLease, byte[] body) {
     String head =
         "POST "
             + path
@@ -81,14 +102,7 @@ final class HttpConnection {
             + "\r\n\r\n";
     byte[] request = Arrays.copyOf(head.getBytes(ISO_8859_1), head.length() + body.length);
     System.arraycopy(body, 0, request, head.length(), body.length);
-    try {
-      out.write(request);
-    } catch (IOException e) {
-      return earlyRejection(e);
-    }
-    HttpResponse response = HttpResponse.read(in);
-    idleSinceMs = Clock.now();
-    return response;
+    return request;
   }
 
   /** A proxy may reject a large body and close the connection while the body is being sent. */

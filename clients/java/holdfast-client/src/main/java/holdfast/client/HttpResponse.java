@@ -25,7 +25,39 @@ record HttpResponse(int status, boolean asksToRetry, boolean keepsAlive, byte[] 
   private static final Pattern STATUS_LINE =
       Pattern.compile("HTTP/1\\.([01]) ([1-5][0-9][0-9])( .*)?", Pattern.DOTALL);
 
+  /** The status line and the headers, whose names and values are in lower case. */
+  record Head(int status, boolean isHttp11, Map<String, String> headers) {
+    String header(String name) {
+      return headers.getOrDefault(name, "");
+    }
+
+    boolean isChunked() {
+      return header("transfer-encoding").endsWith("chunked");
+    }
+
+    /** Reads the rest of the response. */
+    HttpResponse withBody(InputStream in) throws IOException {
+      boolean keepsAlive = isHttp11 && !header("connection").contains("close");
+      byte[] body;
+      if (status == 204 || status == 304) {
+        body = new byte[0];
+      } else if (isChunked()) {
+        body = chunks(in);
+      } else if (headers.containsKey("content-length")) {
+        body = exactly(in, size(header("content-length"), 10, MAX_BODY_BYTES));
+      } else {
+        body = in.readNBytes(MAX_BODY_BYTES);
+        keepsAlive = false;
+      }
+      return new HttpResponse(status, headers.containsKey("retry-after"), keepsAlive, body);
+    }
+  }
+
   static HttpResponse read(InputStream in) throws IOException {
+    return head(in).withBody(in);
+  }
+
+  static Head head(InputStream in) throws IOException {
     Matcher start;
     Map<String, String> headers;
     do {
@@ -35,21 +67,17 @@ record HttpResponse(int status, boolean asksToRetry, boolean keepsAlive, byte[] 
       }
       headers = headers(in);
     } while (start.group(2).startsWith("1"));
-    int status = Integer.parseInt(start.group(2));
-    boolean keepsAlive =
-        start.group(1).equals("1") && !headers.getOrDefault("connection", "").contains("close");
-    byte[] body;
-    if (status == 204 || status == 304) {
-      body = new byte[0];
-    } else if (headers.getOrDefault("transfer-encoding", "").endsWith("chunked")) {
-      body = chunks(in);
-    } else if (headers.containsKey("content-length")) {
-      body = exactly(in, size(headers.get("content-length"), 10, MAX_BODY_BYTES));
-    } else {
-      body = in.readNBytes(MAX_BODY_BYTES);
-      keepsAlive = false;
-    }
-    return new HttpResponse(status, headers.containsKey("retry-after"), keepsAlive, body);
+    return new Head(Integer.parseInt(start.group(2)), start.group(1).equals("1"), headers);
+  }
+
+  /** Reads up to the data of a stream's next chunk, past the line end of the previous chunk. */
+  static int nextChunkSize(InputStream in) throws IOException {
+    String line = line(in);
+    return chunkSize(line.isEmpty() ? line(in) : line, Integer.MAX_VALUE);
+  }
+
+  private static int chunkSize(String line, int max) throws IOException {
+    return size(line.split(";", 2)[0].strip(), 16, max);
   }
 
   /** Returns the names and values in lower case. */
@@ -71,7 +99,7 @@ record HttpResponse(int status, boolean asksToRetry, boolean keepsAlive, byte[] 
   private static byte[] chunks(InputStream in) throws IOException {
     var body = new ByteArrayOutputStream();
     while (true) {
-      int size = size(line(in).split(";", 2)[0].strip(), 16, MAX_BODY_BYTES - body.size());
+      int size = chunkSize(line(in), MAX_BODY_BYTES - body.size());
       if (size == 0) {
         headers(in); // The trailers.
         return body.toByteArray();

@@ -14,9 +14,9 @@ public final class KeyValue {
     return new KeyValue(fields);
   }
 
-  /** Returns the key. */
+  /** Returns the key, decoded as UTF-8. */
   public String key() {
-    return fields.text("key");
+    return fields.has("key") ? fields.text("key") : new String(fields.bytes("key"), UTF_8);
   }
 
   /** Returns the value, decoded as UTF-8. */

@@ -2,14 +2,20 @@ package holdfast.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 
-/** The cluster's keys. Use {@link Holdfast#call} for ranges and transactions. */
+/** The cluster's keys. Use {@link Holdfast#call} for other ranges, and for transactions. */
 public final class KeyValueStore {
+  private final Core core;
   private final Transport transport;
 
-  KeyValueStore(Transport transport) {
-    this.transport = transport;
+  KeyValueStore(Core core) {
+    this.core = core;
+    this.transport = core.transport;
   }
 
   /** Reads a key. The result includes every write that has completed. */
@@ -40,12 +46,95 @@ public final class KeyValueStore {
     return write("kv.delete", Fields.of("key", key), options).number("deleted") > 0;
   }
 
+  /** Like {@link #append(String, byte[], WriteOption...)}, for a text. */
+  public String append(String prefix, String value, WriteOption... options) {
+    return append(prefix, value.getBytes(UTF_8), options);
+  }
+
+  /**
+   * Creates a sequenced key, and returns that key. It consists of the prefix, a slash and its
+   * revision as 20 digits, so it sorts after all earlier ones. The options can be {@code
+   * expireAfter} and {@code heldBy}.
+   */
+  public String append(String prefix, byte[] value, WriteOption... options) {
+    // Up to release 0.11.0, only the step of a transaction accepts a TTL.
+    UnaryOperator<Fields> asTransaction =
+        params ->
+            Fields.of("success", List.of(Map.of("append", params.with("heldBy", null).map())))
+                .with("heldBy", params.map().get("heldBy"));
+    Fields entry = Fields.of("prefix", prefix).withBytes("value", value);
+    Fields response = write("kv.txn", entry, asTransaction, options);
+    return response.objects("results").get(0).object("append").text("key");
+  }
+
+  /**
+   * Reads all keys that begin with the prefix into memory, as they were at one revision.
+   *
+   * @throws HoldfastException with the code {@code HISTORY_GONE} if that revision leaves the
+   *     history while a long listing is being read
+   */
+  public KeyListing list(String prefix) {
+    Fields span = Fields.of("prefix", prefix);
+    Fields page = transport.call("kv.range", span);
+    long revision = page.number("revision");
+    List<Fields> records = new ArrayList<>(page.objects("records"));
+    while (page.flag("more")) {
+      byte[] after = records.get(records.size() - 1).bytes("key");
+      page = transport.call("kv.range", span.with("revision", revision).withBytes("after", after));
+      records.addAll(page.objects("records"));
+    }
+    return new KeyListing(records.stream().map(KeyValue::from).toList(), revision);
+  }
+
+  /** Watches a key. The watch reports every change that is made after this method has returned. */
+  public Watch<KeyChange> watch(String key) {
+    return start(Fields.of("key", key), 0);
+  }
+
+  /** Watches a key, beginning with the changes of {@code fromRevision}, which is at least 1. */
+  public Watch<KeyChange> watch(String key, long fromRevision) {
+    return start(Fields.of("key", key), checked(fromRevision));
+  }
+
+  /** Like {@link #watch(String)}, for all keys that begin with the prefix. */
+  public Watch<KeyChange> watchPrefix(String prefix) {
+    return start(Fields.of("prefix", prefix), 0);
+  }
+
+  /**
+   * Like {@link #watch(String, long)}, for all keys that begin with the prefix. To continue after
+   * {@link #list}, pass the listing's revision plus 1.
+   */
+  public Watch<KeyChange> watchPrefix(String prefix, long fromRevision) {
+    return start(Fields.of("prefix", prefix), checked(fromRevision));
+  }
+
+  /** The protocol takes 0 as the current revision, which would silently skip the history. */
+  private static long checked(long fromRevision) {
+    if (fromRevision < 1) {
+      throw new IllegalArgumentException("the revision must be at least 1, but is " + fromRevision);
+    }
+    return fromRevision;
+  }
+
+  private Watch<KeyChange> start(Fields span, long from) {
+    return Watch.start(
+        core,
+        Subscription.toKeys(transport, span, from),
+        event -> event.objects("changes").stream().map(KeyChange::new).toList());
+  }
+
   private Fields write(String operation, Fields params, WriteOption... options) {
+    return write(operation, params, UnaryOperator.identity(), options);
+  }
+
+  private Fields write(
+      String operation, Fields params, UnaryOperator<Fields> toRequest, WriteOption... options) {
     String lease = null;
     for (WriteOption option : options) {
       lease = option.lease == null ? lease : option.lease;
       params = params.plus(option.fields);
     }
-    return transport.callOn(lease, operation, params, 0);
+    return transport.callOn(lease, operation, toRequest.apply(params), 0);
   }
 }

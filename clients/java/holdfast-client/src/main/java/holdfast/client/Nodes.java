@@ -64,6 +64,10 @@ final class Nodes {
     }
   }
 
+  boolean isCurrent(Node node) {
+    return node == current.get();
+  }
+
   int count() {
     return nodes.size();
   }

@@ -58,7 +58,7 @@ public final class WriteOption {
     return new WriteOption(Fields.of("prevValue", value));
   }
 
-  /** Makes the cluster delete the key of a put after this time, which is at least a second. */
+  /** Makes the cluster delete the written key after this time, which is at least a second. */
   public static WriteOption expireAfter(Duration ttl) {
     return new WriteOption(Fields.of("ttlMs", Clock.millis("the TTL", ttl)));
   }

@@ -94,6 +94,26 @@ class SecurityTest extends ClientFixture {
   }
 
   @Test
+  void aWatchSurvivesARotatedTokenAndFailsWithoutItsPermission() throws Exception {
+    Response old = newUser();
+    post("role.grant", "{'role':'%s','verbs':['read','append'],'prefix':'%1$s-keys'}", name);
+    Path file = Files.writeString(directory.resolve("token"), old.text("token"));
+    KeyValueStore kv = connect(anonymous(cluster).tokenFile(file)).kv();
+    Watch<KeyChange> watch = kv.watchPrefix(name + "-keys");
+    Watch<KeyChange> fixed =
+        connect(anonymous(cluster).token(old.text("token"))).kv().watch(name + "-keys");
+    post("token.revoke", "{'id':%d}", old.number("id"));
+    WatchFixture.assertFailsWith("NOT_AUTHENTICATED", fixed);
+    post("kv.put", "{'key':'%s-keys','value':'a'}", name);
+    Files.writeString(file, newToken().text("token"));
+    assertThat(WatchFixture.nextValue(watch)).isEqualTo("a");
+    kv.append(name + "-keys", "b");
+    assertThat(WatchFixture.nextValue(watch)).isEqualTo("b");
+    post("user.revoke", "{'user':'%s','role':'%1$s'}", name);
+    WatchFixture.assertFailsWith("PERMISSION_DENIED", watch);
+  }
+
+  @Test
   void aPasswordLogsIn() {
     post("user.add", "{'user':'%s','password':'pä:ss word'}", name);
     assertThat(userOf(anonymous(cluster, "HOLDFAST_USER", name, "HOLDFAST_PASSWORD", "pä:ss word")))
