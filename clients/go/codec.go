@@ -33,7 +33,10 @@ type jsonCodec[T any] struct {
 	queue string
 }
 
-func (j jsonCodec[T]) Encode(value T) ([]byte, error) {
+func (j jsonCodec[T]) Encode(value T) ([]byte, error) { return encodeJSON(value, "an item", j.warn) }
+
+// encodeJSON calls warn if the encoding loses data. The warnings refer to value as what.
+func encodeJSON(value any, what string, warn func(string, ...any)) ([]byte, error) {
 	var encoded bytes.Buffer
 	encoder := json.NewEncoder(&encoded)
 	encoder.SetEscapeHTML(false) // The escapes would count towards the size limit of an item.
@@ -42,25 +45,33 @@ func (j jsonCodec[T]) Encode(value T) ([]byte, error) {
 		return nil, err
 	}
 	if hasReplacedBytes(encoded.Bytes()) {
-		j.warn("holdfast: a string in an item is not valid UTF-8, so some bytes were replaced with " +
+		warn("holdfast: a string in " + what + " is not valid UTF-8, so some bytes were replaced with " +
 			"U+FFFD; convert the string, or use []byte")
 	}
 	if bytes.Contains(encoded.Bytes(), []byte("{}")) {
 		if t := hiddenStruct(reflect.ValueOf(value)); t != nil {
-			j.warn("holdfast: an item contains a struct without exported fields, which JSON stores "+
+			warn("holdfast: "+what+" contains a struct without exported fields, which JSON stores "+
 				"as {}; export the fields, or convert the value", "type", t.String())
 		}
 	}
 	return bytes.TrimSuffix(encoded.Bytes(), []byte("\n")), nil
 }
 
-func (j jsonCodec[T]) Decode(data []byte) (value T, err error) {
-	// Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
-	err = json.Unmarshal(bytes.TrimPrefix(data, []byte("\uFEFF")), &value)
+// Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
+var byteOrderMark = []byte("\uFEFF")
+
+// decodeJSON is the counterpart of encodeJSON.
+func decodeJSON[T any](data []byte, what string, warn func(string, ...any)) (value T, err error) {
+	err = json.Unmarshal(bytes.TrimPrefix(data, byteOrderMark), &value)
 	if err == nil && hasManyDigits(data) && hasRoundedInteger(reflect.ValueOf(&value)) {
-		j.warn("holdfast: an integer above 2^53 in an item was rounded " +
+		warn("holdfast: an integer above 2^53 in " + what + " was rounded " +
 			"to a float64; decode it into an int64 or a json.Number")
 	}
+	return value, err
+}
+
+func (j jsonCodec[T]) Decode(data []byte) (T, error) {
+	value, err := decodeJSON[T](data, "an item", j.warn)
 	if err == nil && !utf8.Valid(data) && reflect.TypeFor[T]() != reflect.TypeFor[json.RawMessage]() {
 		j.warn("holdfast: an item is not valid UTF-8, so some bytes were replaced with U+FFFD; " +
 			"push it as UTF-8, or give the queue a codec")

@@ -1,5 +1,6 @@
 // Package holdfast is the client for Holdfast, a distributed lock and sequencing service. It
-// provides locks, elections, scheduled jobs, work queues, sequences and a key-value store.
+// provides locks, elections, a key-value store, service discovery, scheduled jobs, work queues and
+// sequences.
 //
 //	hf, err := holdfast.Connect(holdfast.Options{})
 //	if err != nil {

@@ -56,7 +56,8 @@ var (
 	// another worker. The partition is still held, so the handler can save its progress.
 	ErrHandOver = errors.New("holdfast: the partition is being handed over; stop the work")
 
-	// ErrClosed means that the client was closed.
+	// ErrClosed means that the client was closed, or the [LiveMap], [Members] or [Registration]
+	// that reports the error.
 	ErrClosed = errors.New("holdfast: the client is closed")
 )
 
