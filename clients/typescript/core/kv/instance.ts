@@ -7,6 +7,7 @@
 
 import { onAbort } from "../base/callbacks.js";
 import { sleep } from "../base/sleep.js";
+import { messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import { closedError, type SessionImpl } from "../session/session.js";
@@ -28,6 +29,7 @@ export class Instance<T> implements Registration<T> {
   #value: T;
   /** The revision of this instance's last write. */
   #revision = 0;
+  #isWatchDenied = false;
   #registering: Promise<AbortSignal | null> | null = null;
 
   constructor(
@@ -88,7 +90,8 @@ export class Instance<T> implements Registration<T> {
     const params = { key: this.#key, value, lease: lease.id, ...condition };
     const rest = this.#context.restOf(options, sinceMs);
     const revision = await this.#context.request("kv.put", params, rest, ok => Number(ok.revision));
-    this.#revision = Math.max(this.#revision, revision);
+    // The revision is lower than the previous one if the endpoints now belong to a new cluster.
+    this.#revision = revision;
     return lost;
   }
 
@@ -103,13 +106,32 @@ export class Instance<T> implements Registration<T> {
         if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
       }
       const found = await this.#kv.get(this.#key, this.#context.restOf(options, sinceMs));
-      if (found !== null && !this.#isOwn(found)) throw this.#lose();
+      if (found !== null && !this.#isOwn(found)) {
+        const isRestored = await this.#isRestored(found, this.#context.restOf(options, sinceMs));
+        if (!isRestored) throw this.#lose();
+      }
       condition = found === null ? { prevExist: false } : { prevRevision: found.modRevision };
     }
   }
 
   #isOwn({ lease }: Entry): boolean {
     return lease !== undefined && this.#leases.has(lease);
+  }
+
+  /**
+   * Returns whether the key's lease comes from a backup. No process can renew such a lease, whose
+   * key may be that of a predecessor with the same id.
+   */
+  async #isRestored({ lease }: Entry, options: CallOptions): Promise<boolean> {
+    if (lease === undefined) return false;
+    const isRestored = (ok: Fields): boolean => ok.isRestored === true;
+    try {
+      return await this.#context.request("lease.get", { lease }, options, isRestored);
+    } catch (error) {
+      const code = error instanceof HoldfastError ? error.code : undefined;
+      if (code === "PERMISSION_DENIED" || code === "NO_SUCH_LEASE") return false;
+      throw error;
+    }
   }
 
   /** Ends the registration because another process has registered with this id. */
@@ -129,6 +151,8 @@ export class Instance<T> implements Registration<T> {
       const present: AbortSignal = lost;
       if (!present.aborted) await new Promise<void>(resolve => onAbort(present, resolve));
       lost = await this.#registerAgain();
+      // The conditional write has needed the read permission too.
+      if (this.#isWatchDenied) void this.#follow();
     }
   }
 
@@ -145,13 +169,16 @@ export class Instance<T> implements Registration<T> {
    * operator may restore the permission.
    */
   async #tryAgain(): Promise<AbortSignal | null> {
-    while (!this.signal.aborted) {
+    for (let failures = 0; !this.signal.aborted; failures += 1) {
       try {
         return await this.#putOwn({});
-      } catch {
-        const { closing } = this.#context;
+      } catch (error) {
+        const { closing, log } = this.#context;
         if (closing !== null) this.#end.abort(closing);
-        else if (!this.signal.aborted) await sleep(this.#context.platform, AGAIN_MS);
+        if (this.signal.aborted) break;
+        if (failures === 0)
+          log.incident(`${this.#key} is currently not registered: ${messageOf(error)}`);
+        await sleep(this.#context.platform, AGAIN_MS);
       }
     }
     return null;
@@ -159,6 +186,7 @@ export class Instance<T> implements Registration<T> {
 
   /** Watches the key, to detect when the key is deleted or another process takes it over. */
   async #follow(): Promise<void> {
+    this.#isWatchDenied = false;
     while (!this.signal.aborted) {
       const { signal } = this;
       try {
@@ -172,9 +200,8 @@ export class Instance<T> implements Registration<T> {
       } catch (error) {
         const { code } = error as HoldfastError;
         if (signal.aborted || this.#context.closing !== null) return;
-        // Without read permission the key cannot be watched, so a takeover is detected only by the
-        // next write.
-        if (code === "PERMISSION_DENIED") return;
+        this.#isWatchDenied = code === "PERMISSION_DENIED";
+        if (this.#isWatchDenied) return;
         if (code === "HISTORY_GONE") await this.#registerAgain();
         else await sleep(this.#context.platform, AGAIN_MS);
       }

@@ -84,7 +84,7 @@ class MemberList<T> implements Members<T> {
       if (member !== null) list.push(member);
     }
     this.#changed.clear();
-    this.#list = list.sort((a, b) => a.createRevision - b.createRevision);
+    this.#list = list.sort(byAge);
     return this.#list;
   }
 
@@ -107,6 +107,10 @@ class MemberList<T> implements Members<T> {
     this.#map.close();
   }
 }
+
+/** The keys that one transaction has created are equally old, so their ids decide. */
+const byAge = (a: Member<unknown>, b: Member<unknown>): number =>
+  a.createRevision - b.createRevision || (a.id < b.id ? -1 : 1);
 
 /**
  * Parses the entry of one instance. Returns null if the key is absent or does not contain JSON.

@@ -156,17 +156,36 @@ class Registration(HidesInternals):
         """
         lease = await self._lease(timeout)
         put = {"key": self._key, "value": self._value, "lease": lease}
-        for condition in [*({"lease": own} for own in self._leases), None]:
-            if condition is None:
-                compare = {"key": self._key, "target": "version", "op": "=", "to": 0}
-            else:
-                compare = {"key": self._key, "target": "lease", "op": "=", **condition}
-            ok = await self._kv.txn([{"put": put}], compare=[compare], timeout=timeout)
+        compare: dict[str, Any] = {"target": "lease", "lease": lease}
+        while True:
+            condition = {"key": self._key, "op": "=", **compare}
+            ok = await self._kv.txn([{"put": put}], compare=[condition], timeout=timeout)
             if ok["succeeded"]:
                 self._revision = int(ok["revision"])
                 return True
-        self._replaced()
-        return False
+            found = await self._kv.get(self._key, timeout=timeout)
+            if found is None:
+                compare = {"target": "version", "to": 0}
+            elif found.lease in self._leases or await self._is_restored(found.lease, timeout):
+                compare = {"target": "lease", "lease": found.lease}
+            else:
+                self._replaced()
+                return False
+
+    async def _is_restored(self, lease: str | None, timeout: Duration | None) -> bool:
+        """Returns whether a lease comes from a backup.
+
+        No process can renew such a lease, whose key may be that of a predecessor with the same id.
+        """
+        if lease is None:
+            return False
+        try:
+            ok = await self._context.request("lease.get", {"lease": lease}, timeout)
+        except HoldfastError as error:
+            if error.code in ("PERMISSION_DENIED", "NO_SUCH_LEASE"):
+                return False
+            raise
+        return ok.get("isRestored") is True
 
     def _replaced(self) -> None:
         if not self.is_replaced:
@@ -188,6 +207,9 @@ class Registration(HidesInternals):
                 try:
                     async with self._writing:
                         await self._write(None)
+                    # The write may have gone to another cluster, whose revisions can be lower.
+                    following.cancel()
+                    following = self._context.spawn(self._follow())
                 except HoldfastError as error:
                     log.warning("%s is currently not registered: %s", self._key, error)
                     self._again.set()
@@ -204,11 +226,12 @@ class Registration(HidesInternals):
                         self._notice(change)
             except HoldfastError as error:
                 log.info("the watch on %s failed: %s", self._key, error)
-                # Without read permission, only a write reveals who owns the key.
+                # Without the read permission, the key cannot be watched.
                 if self._context.is_closing or error.code == "PERMISSION_DENIED":
                     return
                 if error.code == "HISTORY_GONE":
                     self._again.set()  # The write provides a new revision to watch from.
+                    return
                 await asyncio.sleep(_AGAIN)
 
     def _notice(self, change: Change) -> None:
@@ -218,6 +241,11 @@ class Registration(HidesInternals):
             self._again.set()
         elif change.lease not in self._leases:
             self._replaced()
+
+
+def _reject(constant: str) -> None:
+    """Rejects NaN and the infinities, which the other clients cannot parse."""
+    raise ValueError(f"{constant} is not JSON")
 
 
 class Members(HidesInternals):
@@ -243,7 +271,7 @@ class Members(HidesInternals):
             if entry is None or "/" in name:  # Nested keys belong to other services.
                 continue
             try:
-                value = json.loads(entry.value.removeprefix("\ufeff"))
+                value = json.loads(entry.value.removeprefix("\ufeff"), parse_constant=_reject)
             except ValueError:
                 continue
             self._parsed[name] = Member(name, value, entry.create_revision)
@@ -257,7 +285,7 @@ class Members(HidesInternals):
         before, (changes, made) = self._changes, self._made
         if changes != before:
             members = list(self._parsed.values())
-            made = sorted(members, key=lambda member: member.create_revision)
+            made = sorted(members, key=lambda member: (member.create_revision, member.id))
             self._made = before, made
         return made
 
