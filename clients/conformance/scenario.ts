@@ -21,6 +21,7 @@ export interface Scenario {
   readonly prefers?: number;
   readonly crowded?: boolean;
   readonly omitsScheme?: boolean;
+  readonly storesKeys?: boolean;
   readonly client?: Fields;
   readonly hold?: readonly string[];
   readonly steps: readonly Fields[];
@@ -115,6 +116,12 @@ export class Player {
     refuse: ({ refuse }) => void this.#cluster.refusedTokens.add(String(refuse)),
     denied: ({ denied }) => this.#cluster.storeDenial(this.#named(denied)),
     token: ({ token }) => this.#writeToken(String(token)),
+    store: step => this.#cluster.keys.store(step),
+    stored: async ({ stored, ...expected }) => {
+      const { keys } = this.#cluster;
+      await this.#until(`the key ${stored}`, () => matches(keys.describe(stored), expected));
+    },
+    expire: ({ expire }) => this.#cluster.expireKey(String(expire)),
     cancelled: step => this.#cancelled(step),
     cluster: ({ cluster }) => {
       this.#cluster.welcome = { ...this.#cluster.welcome, clusterId: cluster };
@@ -151,6 +158,7 @@ export class Player {
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     cluster.welcomesLast = scenario.welcomesLast === true;
     for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
+    cluster.storesKeys = scenario.storesKeys === true;
     cluster.isCrowded = scenario.crowded === true;
     cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);
     const player = new Player(scenario, driver, prefix, cluster);

@@ -7,6 +7,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { Packr } from "msgpackr/pack";
 import { type WebSocket, WebSocketServer } from "ws";
 import { type Fields, healthyAnswer } from "./healthy-answer.js";
+import { ScriptedKeys } from "./scripted-keys.js";
 import { isWrite, WireRules } from "./wire-rules.js";
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: "number" });
@@ -122,6 +123,9 @@ export class ScriptedCluster {
   readonly refusedTokens = new Set<string>();
   /** The IDs of the requests whose `NOT_AUTHENTICATED` is stored, as before log format 12. */
   readonly #storedDenials = new Set<string>();
+  readonly keys = new ScriptedKeys();
+  /** If true, `keys` provides the healthy responses to the operations on keys. */
+  storesKeys = false;
   /** Fields for all welcomes, such as the leader. */
   welcome: Fields = {};
   /** The arrival time of the last keep-alive or lease grant that was answered. */
@@ -183,7 +187,14 @@ export class ScriptedCluster {
     else if (stored !== undefined) connection.send({ id, ok: stored });
     else if (this.unavailable.has(op)) connection.send({ id, error: wireError("UNAVAILABLE") });
     else if (this.held.has(op)) this.pending.push(request);
-    else this.answer(request);
+    else if (!(this.storesKeys && this.keys.serve(request))) this.answer(request);
+  }
+
+  /** Ends the lease of a key, and deletes the key. */
+  expireKey(key: string): void {
+    const lease = this.keys.expire(key);
+    this.endedLeases.set(lease, "expired");
+    this.connection?.send({ event: "leaseEnded", lease, reason: "expired" });
   }
 
   /** Rejects every retry of `request`, whatever its token. The request itself gets no response. */

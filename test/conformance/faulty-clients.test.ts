@@ -33,7 +33,7 @@ async function expectRejection(fault: Fault, driver: Driver): Promise<void> {
   for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
     try {
       await Player.play(scenario, driver, `${attempt}.`, step =>
-        ("told" in step || "request" in step) && matches(step, fault.step)
+        ["told", "request", "stored"].some(kind => kind in step) && matches(step, fault.step)
           ? EXPECTED_TIMEOUT_MS
           : undefined,
       );

@@ -269,4 +269,11 @@ export const FAULTS: readonly Fault[] = [
       "a worker retries its report and description with pauses until the cluster is upgraded",
     step: { untold: "job.report" },
   },
+  {
+    name: "an instance keeps its watch after it has written to another cluster",
+    find: /following\.cancel\(\)\n +following = .*/,
+    replace: "pass",
+    scenario: "a registry's instance follows its key in another cluster with lower revisions",
+    step: { stored: "api/a", json: 1, isWatched: true },
+  },
 ];

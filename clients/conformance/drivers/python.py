@@ -10,7 +10,7 @@ import os
 import sys
 import threading
 from collections.abc import Awaitable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import datetime, timezone
 from functools import partial
 from typing import Any, Callable
@@ -33,6 +33,7 @@ class Driver:
         self.for_threads: dict[str, dict[str, Any]] = {}
         self.threaded: dict[str, Any] = {}
         self.latest_grants: dict[str, Any] = {}
+        self.registrations: dict[str, aio.Registration] = {}
         self.results: dict[str, Any] = {}
         self.tasks: dict[str, asyncio.Task[None]] = {}
         self.stops: dict[str, asyncio.Event] = {}
@@ -201,6 +202,38 @@ class Driver:
         changes = self.clients[command["client"]].kv.watch(prefix=command["prefix"])
         async for change in changes:
             self.tell(command["as"], event="change", key=change.key)
+
+    async def do_live(self, command: dict[str, Any]) -> None:
+        live = await self.clients[command["client"]].kv.live(command["prefix"])
+        with closing(live):
+            await live.until(lambda _: self.tell(command["as"], event="map", contents=dict(live)))
+
+    async def do_members(self, command: dict[str, Any]) -> None:
+        def report(found: Any) -> None:
+            self.tell(command["as"], event="members", list=[[one.id, one.value] for one in found])
+
+        members = await self.clients[command["client"]].registry(command["service"]).members()
+        with closing(members):
+            await members.until(report)
+
+    async def do_register(self, command: dict[str, Any]) -> None:
+        registry = self.clients[command["client"]].registry(command["service"])
+        ttl = command["ttlMs"] / 1000 if "ttlMs" in command else None
+        me = await registry.register(command["value"], id=command.get("id"), ttl=ttl)
+        self.registrations[command["as"]] = me
+
+        async def report() -> None:
+            while not me.is_replaced:
+                await asyncio.sleep(0.05)
+            self.tell(command["as"], event="replaced")
+
+        self.lingering.append(asyncio.ensure_future(report()))
+
+    async def do_update(self, command: dict[str, Any]) -> None:
+        await self.registrations[command["of"]].update(command["value"])
+
+    async def do_unregister(self, command: dict[str, Any]) -> None:
+        await self.registrations[command["of"]].end()
 
     async def do_observe(self, command: dict[str, Any]) -> None:
         async for leader in self.clients[command["client"]].election(command["election"]).observe():

@@ -16,6 +16,7 @@ const controllers = new Map();
 /** For each command, the callbacks that end its functions in progress, oldest first. */
 const runs = new Map();
 const latestGrants = new Map();
+const registrations = new Map();
 
 const tell = (of, what) => process.stdout.write(`${JSON.stringify({ of, ...what })}\n`);
 const limits = ({ timeoutMs }) => (timeoutMs === undefined ? {} : { timeoutMs });
@@ -69,6 +70,11 @@ function reportLoss(as, { signal }) {
 
 async function watchUntilEnd(hf) {
   for await (const _ of hf.kv.watch({ prefix: "w/" }));
+}
+
+/** Reports a live map or a list of members now and after each change, and fails when it stops. */
+function reportUntilEnd(view, report) {
+  return view.until(() => void report());
 }
 
 const errorCallback =
@@ -197,6 +203,25 @@ const ACTIONS = {
     for await (const { key } of clients.get(client).kv.watch({ prefix }))
       tell(as, { event: "change", key });
   },
+  async live({ as, client, prefix }, signal) {
+    const map = await clients.get(client).kv.live({ prefix, signal });
+    const contents = () => Object.fromEntries([...map].map(([name, { value }]) => [name, value]));
+    await reportUntilEnd(map, () => tell(as, { event: "map", contents: contents() }));
+  },
+  async members({ as, client, service }, signal) {
+    const members = await clients.get(client).registry(service).members({ signal });
+    const list = () => members.list.map(({ id, value }) => [id, value]);
+    await reportUntilEnd(members, () => tell(as, { event: "members", list: list() }));
+  },
+  async register({ as, client, service, id, value, ttlMs }) {
+    const me = await clients.get(client).registry(service).register(value, { id, ttlMs });
+    registrations.set(as, me);
+    me.signal.addEventListener("abort", () => {
+      if (me.signal.reason instanceof LockLostError) tell(as, { event: "replaced" });
+    });
+  },
+  update: ({ of, value }) => registrations.get(of).update(value),
+  unregister: ({ of }) => registrations.get(of).end(),
   async observe({ as, client, election }, signal) {
     for await (const leader of clients.get(client).election(election).observe({ signal }))
       tell(as, { event: "leader", value: leader?.value ?? null });

@@ -47,6 +47,8 @@ type command struct {
 	Length, Concurrency                         int
 	TTLMs, MarginMs, TimeoutMs, WaitMs, DrainMs *int64
 
+	Service, ID string
+
 	Set      string
 	Count    int
 	SettleMs *int64
@@ -182,6 +184,8 @@ type task struct {
 	done    chan struct{}
 	result  any // set before done is closed
 
+	registration *holdfast.Registration[any] // set before done is closed
+
 	mu        sync.Mutex
 	calls     []chan error        // ends each function in progress, oldest first
 	partition *holdfast.Partition // of the latest call of own
@@ -315,6 +319,8 @@ func (t *task) execute(
 		return run, err
 	case "repeat", "backfill", "stop", "pause":
 		return c.control(ctx, hf.Schedule(c.Job))
+	case "live", "members", "register", "update", "unregister":
+		return nil, t.executeDiscovery(ctx, hf, c, of)
 	case "call":
 		return nil, hf.Call(ctx, c.Op, c.Params, nil)
 	case "push":
@@ -530,7 +536,7 @@ func (t *task) start(hf *holdfast.Client, c *command, of *task) {
 	}
 	t.cancel = cancel
 	starting, started := context.WithCancel(context.Background())
-	if c.Do == "close" || c.Do == "release" { // These calls take no context.
+	if c.Do == "close" || c.Do == "release" || c.Do == "unregister" { // These calls take no context.
 		time.AfterFunc(10*time.Millisecond, started)
 	}
 	go func() {
