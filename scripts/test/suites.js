@@ -216,7 +216,7 @@ export const SUITES = [
   {
     name: "languages",
     about: "workers in several languages together",
-    files: e2e("languages.", "deployment.", "shared-partitions."),
+    files: e2e("languages.", "deployment.", "shared-partitions.", "shared-registry."),
     needs: ["python", "go", "java", "maven"],
     covers: [
       ...LOCKS,
