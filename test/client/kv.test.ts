@@ -119,6 +119,19 @@ describe("a key", () => {
     expect(made).toEqual({ key: "p/00000000000000000012", revision: 12 });
     expect(cluster.node.last("kv.append").params).toEqual({ prefix: "p", value: "v", lease: "a1" });
   });
+
+  test("is appended with a TTL, but not with both a TTL and a session", async () => {
+    const client = fresh();
+    cluster.scripts["kv.append"] = request => request.ok({ key: "p/1", revision: 1 });
+    await outcome(client.kv.append("p", "v", { ttlMs: 5_000 }));
+    expect(cluster.node.last("kv.append").params).toEqual({
+      prefix: "p",
+      value: "v",
+      ttlMs: 5_000,
+    });
+    const both = client.kv.append("p", "v", { ttlMs: 5_000, session: client });
+    await expect(both).rejects.toMatchObject({ code: "INVALID_PARAMETER" });
+  });
 });
 
 describe("lists", () => {

@@ -75,6 +75,11 @@ def test_a_counter_loses_no_concurrent_addition(holdfast):
         holdfast.counter("hits").add()
 
 
+def test_an_appended_key_can_have_a_ttl(holdfast):
+    key = holdfast.kv.append("line", "a", ttl="1h").key
+    assert holdfast.call("lease.get", {"lease": holdfast.kv.get(key).lease})["ttlMs"] == 3_600_000
+
+
 def test_a_member_that_gives_up_leaves_the_double_barrier(holdfast):
     with pytest.raises(WaitTimeout):
         holdfast.double_barrier("step", 2).enter(0.2)

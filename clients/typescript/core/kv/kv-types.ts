@@ -52,7 +52,7 @@ export interface Kv {
   append(
     prefix: Key,
     value: Value,
-    options?: CallOptions & Pick<Guard, "heldBy"> & { readonly session?: Session },
+    options?: Omit<PutOptions, "ifRevision">,
   ): Promise<{ readonly key: string; readonly revision: number }>;
   /**
    * Lists all keys with a prefix, in order, at a single revision. Pages are fetched automatically,

@@ -34,7 +34,7 @@ const WATCH_OPTIONS = new Set(["key", "prefix", "from", "signal"]);
 const TXN_OPTIONS = callOptions();
 const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
-const APPEND_OPTIONS = callOptions("heldBy", "session");
+const APPEND_OPTIONS = callOptions("heldBy", "session", "ttlMs");
 
 /** Returns the implementation of a session, or null if the session belongs to another client. */
 export type SessionFinder = (session: Session) => SessionImpl | null;
@@ -60,14 +60,9 @@ export class KvImpl implements Kv {
   }
 
   put(key: Key, value: Value, options?: PutOptions): ReturnType<Kv["put"]> {
-    const refusal = wrongGuard(options, PUT_OPTIONS);
+    const refusal = wrongGuard(options, PUT_OPTIONS) ?? wrongExpiry(options);
     if (refusal !== null) return Promise.reject(refusal);
-    const ttlMs = options?.ttlMs;
-    if (ttlMs !== undefined && options?.session !== undefined)
-      return Promise.reject(
-        invalid("ttlMs", "omitted if a session is given, because the key expires with the session"),
-      );
-    const how = { ...(ttlMs === undefined ? {} : { ttlMs }), ...conditions(options) };
+    const how = { ...ttlOf(options), ...conditions(options) };
     return this.#onLease(options, (lease, rest) =>
       this.#context.requestAs(
         options?.heldBy,
@@ -95,16 +90,16 @@ export class KvImpl implements Kv {
   append(
     prefix: Key,
     value: Value,
-    options?: CallOptions & Pick<Guard, "heldBy"> & { readonly session?: Session },
+    options?: Omit<PutOptions, "ifRevision">,
   ): ReturnType<Kv["append"]> {
-    const refusal = wrongGuard(options, APPEND_OPTIONS);
+    const refusal = wrongGuard(options, APPEND_OPTIONS) ?? wrongExpiry(options);
     if (refusal !== null) return Promise.reject(refusal);
-    const guard = conditions(options);
+    const how = { ...ttlOf(options), ...conditions(options) };
     return this.#onLease(options, (lease, rest) =>
       this.#context.requestAs(
         options?.heldBy,
         "kv.append",
-        { prefix, value, ...lease, ...guard },
+        { prefix, value, ...lease, ...how },
         rest,
         appendedOf,
       ),
@@ -184,6 +179,14 @@ const writtenOf = (ok: Fields) => ({
   created: ok.created === true,
 });
 const appendedOf = (ok: Fields) => ({ key: textOf(ok.key), revision: ok.revision as number });
+
+const ttlOf = (options: PutOptions | undefined): Fields =>
+  options?.ttlMs === undefined ? {} : { ttlMs: options.ttlMs };
+
+const wrongExpiry = (options: PutOptions | undefined): HoldfastError | null =>
+  options?.ttlMs !== undefined && options.session !== undefined
+    ? invalid("ttlMs", "omitted if a session is given, because the key expires with the session")
+    : null;
 
 const isKey = (value: unknown): value is Key =>
   typeof value === "string" || value instanceof Uint8Array;

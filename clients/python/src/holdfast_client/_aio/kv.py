@@ -144,14 +144,18 @@ class Kv(HidesInternals):
         value: Text,
         *,
         held_by: HeldBy | None = None,
+        ttl: Duration | None = None,
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
         """Creates the key ``<prefix>/<20 digits>``. The numbers increase in write order.
 
-        With `session`, the key is deleted when the session closes or expires.
+        With `ttl`, the key expires after that time. With `session`, the key is deleted when the
+        session closes or expires.
         """
         params = {"prefix": prefix, "value": value, **conditions(None, held_by)}
+        if ttl is not None:
+            params["ttlMs"] = int(ms_of("ttl", ttl, 1000))
         if session is not None:
             params["lease"] = (await session.obtain(self._context.timeout_ms(timeout))).id
         return await self._context.request_as(held_by, "kv.append", params, timeout, _written)

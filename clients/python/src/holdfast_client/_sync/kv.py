@@ -95,16 +95,20 @@ class Kv(Bridge[AioKv]):
         value: Text,
         *,
         held_by: HeldBy | None = None,
+        ttl: Duration | None = None,
         session: Session | None = None,
         timeout: Duration | None = None,
     ) -> Written:
         """Creates the key ``<prefix>/<20 digits>``. The numbers increase in write order.
 
-        With `session`, the key is deleted when the session closes or expires.
+        With `ttl`, the key expires after that time. With `session`, the key is deleted when the
+        session closes or expires.
         """
         inner = None if session is None else session.own()
         return self._run(
-            lambda kv: kv.append(prefix, value, held_by=held_by, session=inner, timeout=timeout)
+            lambda kv: kv.append(
+                prefix, value, held_by=held_by, ttl=ttl, session=inner, timeout=timeout
+            )
         )
 
     def list(
