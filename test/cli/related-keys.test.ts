@@ -66,3 +66,14 @@ test("names and owners cannot control the terminal", () => {
     for (const character of ["\u001b", "\u202e", "\r"]) expect(text).not.toContain(character);
   }
 });
+
+test("the value of an appended key is not printed, unlike that of a leader", () => {
+  const describe = (key: string, cannotBeNotified: boolean): string => {
+    const holders = [{ key, token: 2, lease: "7a3f", sinceMs: 0, cannotBeNotified }];
+    const info = { ...FREE, holders, holderCount: 1 } as InspectedLock;
+    return describeLock(info, { key, value: "10.0.0.7" } as never);
+  };
+  expect(describe(numbered(2), true)).not.toContain("10.0.0.7");
+  expect(describe(numbered(2), false)).toContain("value: 10.0.0.7");
+  expect(describe("a/7a3f", true)).toContain("value: 10.0.0.7");
+});

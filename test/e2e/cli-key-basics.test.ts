@@ -110,10 +110,10 @@ test("a listing reads all pages at one revision, and stops at its limit", async 
 describe("put with an empty input", () => {
   test("warns if it erases a value, and the advice restores every byte", async () => {
     const old = Uint8Array.of(0xff, 0, 10);
-    await hf.kv.put("db url", old);
+    await hf.kv.put("db url", old, { ttlMs: 600_000 });
     const { code, err } = await run("put", "db url");
     expect([code, (await hf.kv.get("db url"))?.value]).toEqual([0, ""]);
-    expect(err).toContain("db url is now empty");
+    expect(err).toMatch(/db url is now empty.*had an expiry/s);
     const advice = /^holdfast: {3}(holdfast get .*)$/m.exec(err)![1]!;
     const command = ["sh", "-c", advice.replaceAll("holdfast", typed())];
     expect(await holdfast([], { endpoints, command })).toMatchObject({ code: 0 });

@@ -198,7 +198,7 @@ async function announceWait({ client, say }: Context, holder: Holder): Promise<v
 }
 
 const NOT_NOTIFIED =
-  "the holder uses etcd's API and cannot be notified; it keeps working until you stop its process";
+  "the holder uses etcd's API or wrote its key itself, and cannot be notified; it keeps working until you stop its process";
 
 interface Broken {
   /** The grant as the user identified it, either by token (such as "token 7") or by key. */

@@ -213,7 +213,9 @@ function describeIgnored({ ignored: all, relatedKeys = {} }: InspectedLock): str
  */
 export function describeLock(info: InspectedLock, leader: Leader | null): string {
   const [first] = info.holders;
-  const proclaims = leader !== null && leader.key === first?.key ? leader.value : "";
+  // A key that was appended on a lease counts as a leader, but its value may be a secret.
+  const isAppended = first?.cannotBeNotified === true && /\/\d{20}$/.test(first.key);
+  const proclaims = leader !== null && leader.key === first?.key && !isAppended ? leader.value : "";
   const sections = keySections(info.relatedKeys);
   // A first line that only says "free" would mislead an operator whose program locks by key.
   const leading = info.holderCount + info.waiterCount === 0 ? sections.shift() : undefined;

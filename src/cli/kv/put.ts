@@ -42,6 +42,8 @@ async function warnIfErased(
       "empty; to restore the old value, run:",
   );
   say(`  ${read} | ${write}`);
+  if (old.lease !== undefined)
+    say("the old value had an expiry; add --ttl or --lease to set one again");
 }
 
 export function put() {
