@@ -83,6 +83,7 @@ describe("the manual's search", () => {
       ["can I skip a version?", "operating/upgrades.html#skipping-versions"],
       ["CAS", "guides/keys.html#compare-and-swap-cas"],
       ["how do I update a key atomically?", "guides/keys.html#compare-and-swap-cas"],
+      ["optimistic locking", "guides/keys.html#compare-and-swap-cas"],
       ["prevExist", CAS_LOCK],
       ["how do I take a lock with prevExist", CAS_LOCK],
       ["mutex", "concepts/choosing-a-lock.html#exclusive-locks"],

@@ -85,7 +85,7 @@ test.each(blocksFor("line"))("%s waits in line, unless its key expires", async (
   const joined = () => until("a second key", async () => (await keysOf("line/"))[1]);
   const expired = type(block);
   await hf.leases.revoke((await hf.kv.get(await joined()))!.lease!);
-  expect(await expired).not.toContain("working");
+  expect(await expired).toMatch(/^(?!.*working).*the place in the line is lost/s);
   const served = type(block);
   const token = Number((await joined()).slice("line/".length));
   await hf.kv.delete(ahead.key);
