@@ -35,6 +35,13 @@ test("a counter reads a number that a shell script has written with a line endin
   expect(await counter(hf, "n").add()).toBe(42);
 });
 
+test("a counter works on a program's wrapper of the client", async () => {
+  const hf = (await begin()).connect();
+  await counter(new Proxy(hf, {}), "n").add();
+  await counter(Object.create(hf), "n").add();
+  expect(await counter({ kv: hf.kv } as Client, "n").add()).toBe(3);
+});
+
 describe("concurrent additions of one client", () => {
   /** Delays each write until `wait` resolves, and counts the writes. */
   function slowWrites(hf: Client, wait: () => Promise<unknown>) {

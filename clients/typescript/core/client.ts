@@ -183,6 +183,8 @@ class ClientImpl implements Client {
     context.finishesOnClose = options.finishOnClose === true;
     context.abortsOnFailure = options.abortOnFailure === true;
     this.#context = context;
+    // A getter could not read the private field through a program's proxy of the client.
+    Object.defineProperty(this, CLIENT_CONTEXT, { value: context });
     this.#session = new SessionImpl(context, times, true);
     this.kv = new KvImpl(context, session => {
       if (session === this) return this.#session;
@@ -202,10 +204,6 @@ class ClientImpl implements Client {
 
   schedule(job: string, options?: ScheduleOptions): Schedule {
     return this.#session.schedule(job, options);
-  }
-
-  get [CLIENT_CONTEXT](): ClientContext {
-    return this.#context;
   }
 
   jobs(options?: Parameters<Client["jobs"]>[0]): AsyncIterable<JobInfo> {
