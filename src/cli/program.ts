@@ -63,10 +63,10 @@ export function endpoints(text: string): string {
   throw new InvalidArgumentError("specify at least one node, such as 127.0.0.1:2379.");
 }
 
-/** Parses a non-negative integer. */
 /** etcdctl pads a lease's ID with zeros, which the protocol does not allow. */
 export const leaseId = (text: string): string => text.toLowerCase().replace(/^0+(?=.)/, "");
 
+/** Parses a non-negative integer. */
 export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) {

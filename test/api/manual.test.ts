@@ -87,6 +87,7 @@ describe("the manual's search", () => {
       ["prevExist", CAS_LOCK],
       ["how do I take a lock with prevExist", CAS_LOCK],
       ["mutex", "concepts/choosing-a-lock.html#exclusive-locks"],
+      ["what is a mutex?", "concepts/choosing-a-lock.html#exclusive-locks"],
       ["how do I get a distributed mutex?", "concepts/choosing-a-lock.html#exclusive-locks"],
       ["sequential key", "guides/keys.html#sequenced-keys"],
       ["auto-sequenced keys for fair queueing", FAIR_LOCK],

@@ -45,11 +45,15 @@ const SYNONYMS = new Map(
   }).map(([word, term]) => [stemmer(word), stemmer(term)]),
 );
 
-/** The manual's name for a topic whose short name also begins or ends many other titles. */
-const TOPICS = new Map([
-  [stemmer("mutex"), "exclusive locks"],
-  [stemmer("election"), "leader election"],
-]);
+/** The manual's heading for a topic whose other names also occur in many unrelated titles. */
+const TOPICS = new Map(
+  Object.entries({
+    mutex: "exclusive locks",
+    election: "leader election",
+    cas: "compare-and-swap",
+    "optimistic locking": "compare-and-swap",
+  }),
+);
 
 /** "CAs" are certificate authorities, whereas "CAS" is compare-and-swap. */
 const keywordsOf = (text: string): string[] =>
@@ -105,7 +109,7 @@ export async function indexPassages(passages: readonly Passage[]): Promise<Find>
     });
   };
   return query => {
-    const topic = TOPICS.get(termOf(query.trim()));
+    const topic = TOPICS.get(keywordsOf(query).join(" "));
     // A passage gets the best of its scores. Their sum would favour passages with both words.
     const results = [
       ...search(query, askedTermOf),

@@ -20,7 +20,7 @@ export interface FirstStep {
 }
 
 const NOT_NOTIFIED =
-  "The holder uses etcd's API and cannot be notified, so it would keep working after a break.";
+  "The holder uses etcd's API or wrote its key itself. It cannot be notified, so it would keep working after a break.";
 
 export function nextStep(moment: Moment, holder: ActiveRequest, first: FirstStep): NextStep {
   const { asked, isPlainKey } = holder.request.extra;
