@@ -412,5 +412,18 @@ test("any input of a client gets a named error or closes the connection, and nev
   await fc.assert(property, { numRuns: cases(400) });
 });
 
+test("a new feature is announced once, before the next NOT_AUTHENTICATED", async () => {
+  const { session, coordinator, settle } = await greeted();
+  const error = { code: "NOT_AUTHENTICATED", message: "no" } as const;
+  coordinator.scripts["kv.get"] = call => call.fail(error);
+  session.receive([1, 2].map(id => ({ id, op: "kv.get", params: { key: "a" } })));
+  coordinator.features.push("retryAfterLogin");
+  expect(await settle()).toMatchObject([
+    { event: "features", features: ["itemLabels", "retryAfterLogin"] },
+    { id: 1, error },
+    { id: 2, error },
+  ]);
+});
+
 const isCancel = (frame: readonly unknown[]): boolean =>
   frame.every(message => Object.hasOwn(message as object, "cancel"));

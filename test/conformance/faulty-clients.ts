@@ -157,8 +157,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "a write gets a new id with each new token",
-    find: /if not call\.doubt or is_release:/,
-    replace: "if True:",
+    find: /\(not call\.doubt or is_release\)/,
+    replace: "True",
     scenario: "a write that may have taken effect keeps its id while the token is rotated",
     step: { request: "second" },
   },

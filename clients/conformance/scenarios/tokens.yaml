@@ -221,3 +221,69 @@
     - { request: second, op: lock.acquire, anew: first }
     - { answer: second, error: NOT_AUTHENTICATED }
     - { hello: 2, token: t2 }
+
+- name: writes keep their order while the new token is late
+  why: a key would otherwise keep a stale value although no call fails
+  client: { token: t1, timeoutMs: 60000 }
+  hold: [kv.put]
+  steps:
+    - { supports: [retryAfterLogin] }
+    - { call: ready, do: push, queue: q, value: 1 }
+    - { result: ready }
+    - { call: one, do: put, key: a, value: "1" }
+    - { request: a, op: kv.put }
+    - { call: two, do: put, key: a, value: "2" }
+    - { request: b, op: kv.put }
+    - { refuse: t1 }
+    # The second write gets no response, so only the first one could safely take a new id.
+    - { answer: a, error: NOT_AUTHENTICATED }
+    - { hello: 2, token: t1 }
+    - { call: three, do: put, key: a, value: "3" }
+    - { hello: 3, token: t1 }
+    - { token: t2 }
+    - { request: a2, op: kv.put, again: a }
+    - { request: b2, op: kv.put, again: b, after: a2 }
+    - { request: c, op: kv.put, params: { value: "3" }, after: b2 }
+
+- name: a rejected write keeps its id only while the node reports that no rejection is stored
+  why: a connection can outlast an upgrade, and a restored cluster can have an older log format
+  client: { token: t1, timeoutMs: 60000 }
+  hold: [kv.put]
+  steps:
+    - { call: ready, do: push, queue: q, value: 1 }
+    - { result: ready }
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { token: t2 }
+    - { refuse: t1 }
+    - { event: features, features: [retryAfterLogin] }
+    - { answer: first, error: NOT_AUTHENTICATED }
+    - { request: second, op: kv.put, again: first }
+    - { token: t3 }
+    - { refuse: t2 }
+    - { denied: second }
+    - { answer: second, error: NOT_AUTHENTICATED }
+    - { request: third, op: kv.put, anew: first }
+    - { answer: third }
+    - { result: write }
+
+- name: a release whose rejection was stored before an upgrade is resent with a new id
+  why: the cluster keeps the responses that it has already stored
+  client: { token: t1 }
+  hold: [lock.release]
+  steps: &storedBeforeUpgrade
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock }
+    - { call: release, do: release, of: lock }
+    - { request: first, op: lock.release }
+    - { denied: first }
+    - { supports: [retryAfterLogin] }
+    - { cut: true }
+    - { request: second, op: lock.release, anew: first }
+    - { answer: second }
+    - { result: release }
+
+- name: a client without a token file also resends such a release with a new id
+  why: that client never checks its token
+  hold: [lock.release]
+  steps: *storedBeforeUpgrade

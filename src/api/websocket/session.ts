@@ -230,7 +230,7 @@ export class FrameSession {
     this.#queue({ id, ok: { serving: serving.probe(), paceMs: serving.paceMs } }, 0);
   }
 
-  /** A connection that outlasts a rolling upgrade would otherwise never trace its pushes. */
+  /** A connection that outlasts a rolling upgrade would otherwise never use the new features. */
   #announceFeatures(): void {
     const { features } = this.#context.coordinator;
     if (features.length <= this.#announced) return;
@@ -295,6 +295,8 @@ export class FrameSession {
 
   #queue(message: ServerMessage, bytes: number): void {
     this.#greetNow?.();
+    // The client must know about `retryAfterLogin` when it chooses the ID for its retry.
+    if ("error" in message && message.error?.code === "NOT_AUTHENTICATED") this.#announceFeatures();
     this.#outgoing.push(message, bytes);
   }
 

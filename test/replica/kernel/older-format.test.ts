@@ -32,6 +32,20 @@ test("sequence keys and item labels work before the log uses format 8", () => {
   expect(s.replicas[0]?.coordinator.features).toEqual(["itemLabels"]);
 });
 
+test("a node lists retryAfterLogin once it has applied an entry of format 12", () => {
+  const upgrade = writeFormat(11);
+  const s = new Cluster(3);
+  const featuresAfterWrite = () => {
+    s.result(s.client().call("kv.put", { key: "a", value: "" }));
+    s.loop.advance(1_000);
+    return s.replicas[0]?.coordinator.features;
+  };
+  expect(featuresAfterWrite()).toEqual(["itemLabels"]);
+  upgrade();
+  s.loop.advance(35_000);
+  expect(featuresAfterWrite()).toEqual(["itemLabels", "retryAfterLogin"]);
+});
+
 // If a whole cluster restarts from 0.5.0, a node has this format until it applies a new entry.
 describe("while the log has format 6", () => {
   beforeEach(() => void writeFormat(6));

@@ -35,8 +35,8 @@ const REASONS: Readonly<Record<Doubt, string>> = {
 type State = "down" | "open" | "changing" | "closed";
 
 export class Link {
-  /** Whether the connected node has reported that the whole cluster can store item labels. */
-  hasItemLabels = false;
+  /** The optional features that the whole cluster supports, according to the connected node. */
+  features: readonly unknown[] = [];
   readonly policy: Policy = new Policy();
   readonly #platform: Platform;
   readonly #options: LinkOptions;
@@ -248,7 +248,7 @@ export class Link {
     this.#at = attempt.target.at;
     this.#clusterId = welcome.clusterId;
     this.#dialler.connected(welcome.clusterId);
-    this.hasItemLabels = welcome.features?.includes("itemLabels") === true;
+    this.features = welcome.features ?? [];
     this.#state = "open";
     this.#openedAtMs = this.#platform.monotonicMs();
     this.#failures.clear();

@@ -159,11 +159,11 @@ export class Outbox {
   #takeReady(): Call[] {
     const ready: Call[] = [];
     const rest: Call[] = [];
-    const { isHolding } = this.#link;
+    const { features, isHolding } = this.#link;
     for (const call of this.#queue) {
       if (call.state !== "queued") continue;
       // Only the first attempt decides, because a retry must be the same request.
-      if (call.labelled !== null && call.sentOrder === 0 && !this.#link.hasItemLabels)
+      if (call.labelled !== null && call.sentOrder === 0 && !features.includes("itemLabels"))
         call.labelled = null;
       const bytes = sizeOf(call.labelled ?? call.params);
       const before = this.bytesInTransfer;

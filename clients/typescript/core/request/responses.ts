@@ -40,9 +40,9 @@ export interface RequestsWatcher {
  * How the client reacts to an error response.
  *
  * - `retry`: Resend with the same id after a delay.
- * - `retryDenied`: Resend after a delay, with a new id if that is safe.
+ * - `retryDenied`: Resend a release after a delay, with a new id.
  * - `renumber`: Resend with a new id immediately.
- * - `renewToken`: Resend with a new token, and with a new id if that is safe.
+ * - `renewToken`: Resend with a new token, and with a new id if that is necessary and safe.
  * - `fail`: Report the error to the caller.
  */
 type Reaction = "retry" | "retryDenied" | "renumber" | "renewToken" | "fail";
@@ -105,7 +105,7 @@ export class Responses {
       return;
     }
     if (event === "features" && Array.isArray(message.features))
-      this.#dispatcher.link.hasItemLabels = message.features.includes("itemLabels");
+      this.#dispatcher.link.features = message.features;
     if (event === "membersChanged") this.#watcher.onMembersChanged?.();
     if (typeof id !== "number") return;
     const { calls, sinks } = this.#dispatcher;
@@ -167,7 +167,8 @@ export class Responses {
       this.#react(reaction, call, error);
       return;
     }
-    this.#retryDenied(call, error);
+    if (this.#needsNewId(call)) this.#dispatcher.renumber(call);
+    this.#park(call, error);
     call.isIdentifiedAgain = true;
     this.#tokenCheck.rejected(call, error.message);
   }
@@ -178,7 +179,8 @@ export class Responses {
         this.#park(call, error);
         return;
       case "retryDenied":
-        this.#retryDenied(call, error);
+        this.#dispatcher.renumber(call);
+        this.#park(call, error);
         return;
       case "renumber":
         call.isPossibleDuplicate ||= call.isOutcomeUnknown;
@@ -186,7 +188,7 @@ export class Responses {
         return;
       case "renewToken":
         call.isIdentifiedAgain = true;
-        this.#resend(call, mayRenumber(call));
+        this.#resend(call, this.#needsNewId(call));
         this.#dispatcher.link.renewToken(error.message);
         return;
       case "fail": {
@@ -199,9 +201,15 @@ export class Responses {
     }
   }
 
-  #retryDenied(call: Call, error: HoldfastError): void {
-    if (mayRenumber(call)) this.#dispatcher.renumber(call);
-    this.#park(call, error);
+  /**
+   * Whether a call gets a new id after its token was rejected. The next connection resends calls in
+   * the order of their ids, so a call keeps its id unless the rejection may be stored under it. A
+   * new id could also apply a write twice, which is harmless only for a release.
+   */
+  #needsNewId(call: Call): boolean {
+    const mayBeStored =
+      call.isDenialFinal || !this.#dispatcher.link.features.includes("retryAfterLogin");
+    return mayBeStored && (!isInDoubt(call) || call.policy.outlivesDenial === true);
   }
 
   #resend(call: Call, hasNewId: boolean): void {
@@ -249,13 +257,6 @@ const awaitsRecovery = ({ details }: HoldfastError): boolean =>
 
 /** Whether an attempt before the one that was just rejected may have taken effect. */
 const isInDoubt = (call: Call): boolean => call.isWrite && call.isOutcomeUnknown;
-
-/**
- * Whether a call gets a new id after its token was rejected. The node may have stored the rejection
- * under the old id, but a new id could apply a write twice. That is harmless only for a release.
- */
-const mayRenumber = (call: Call): boolean =>
-  !isInDoubt(call) || call.policy.outlivesDenial === true;
 
 export function finalError(call: Call, error: HoldfastError): HoldfastError {
   if (call.isPossibleDuplicate)

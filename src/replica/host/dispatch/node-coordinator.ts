@@ -37,6 +37,9 @@ import { dispatcher } from "./dispatcher.js";
 import { identify } from "./identify.js";
 import { RequestNumbers } from "./request-numbers.js";
 
+/** The rules of the log format that clients need to know about. */
+const FEATURES = ["itemLabels", "retryAfterLogin"] as const;
+
 export class NodeCoordinator implements Coordinator {
   readonly #core: ReplicaCore;
   readonly #dispatcher: Dispatcher;
@@ -60,7 +63,8 @@ export class NodeCoordinator implements Coordinator {
   }
 
   get features(): readonly string[] {
-    return this.#core.machine.entryFormat < SINCE.itemLabels ? [] : ["itemLabels"];
+    const { entryFormat } = this.#core.machine;
+    return FEATURES.filter(feature => entryFormat >= SINCE[feature]);
   }
 
   connect(

@@ -228,7 +228,7 @@ it("a transaction ends an item, pushes the next and draws a number", () => {
 it("an item keeps its labels through a duplicate push, a retry and a requeue", () => {
   const s = upgraded(3);
   s.loop.advance(1_000);
-  expect(s.replicas[0]?.coordinator.features).toEqual(["itemLabels"]);
+  expect(s.replicas[0]?.coordinator.features).toContain("itemLabels");
   const [c, labels] = [s.client(), { tenant: "acme" }];
   const items = [{ value: "a", labels, dedupeKey: "k" }];
   s.result(c.call("kv.txn", { success: [{ push: { name: Q, items } }] }));

@@ -364,10 +364,9 @@ class Requests:
     def _waits_for_token(self, call: Call) -> bool:
         """Decides whether to retry with a new token.
 
-        The node may store the rejection under the old request id, so the retry needs a new id.
-        However, if an earlier attempt may have taken effect, the call keeps its id, because a new
-        id could apply the call twice. A release always gets a new id, because a duplicate release
-        is harmless.
+        If the rejection may be stored under the request's id, the retry needs a new id. However,
+        if an earlier attempt may have taken effect, a new id could apply the call twice, which is
+        harmless only for a release.
         """
         now = self._platform.now()
         # A request can wait through several rotations, and each of them gets the full time.
@@ -378,9 +377,17 @@ class Requests:
             return False
         if not is_release and now - call.denied_at > EXCHANGE_MS:
             return False
-        if not call.doubt or is_release:
+        if (not call.doubt or is_release) and not self._keeps_place(call):
             self._renumber(call)
         return True
+
+    def _keeps_place(self, call: Call) -> bool:
+        """Whether a rejected call keeps its id, and thus its place when all calls are resent.
+
+        Only the check of the token can reveal a rejection that was stored before an upgrade.
+        """
+        is_checked = self._link.has_new_tokens and not call.is_denial_final
+        return is_checked and "retryAfterLogin" in self._outbox.features
 
     def _renumber(self, call: Call) -> None:
         self._outbox.settled(call)
