@@ -22,8 +22,12 @@ export type { Welcome } from "./connection-attempt.js";
 
 /** A connection that breaks within this time counts as a failed connection attempt. */
 const LASTING_MS = 1000;
-/** Rejections within this time after a token renewal are assumed to refer to the old token. */
-const RENEWED_MS = 5000;
+/**
+ * The least time between two reconnects for a token. The time doubles with each reconnect, so that
+ * a fleet whose token stays invalid does not flood the nodes with connections.
+ */
+const FIRST_RENEWAL_GAP_MS = 400;
+const LONGEST_RENEWAL_GAP_MS = 5000;
 
 const REASONS: Readonly<Record<Doubt, string>> = {
   silent: "a request got no response",
@@ -52,6 +56,7 @@ export class Link {
   #sinceMs = 0;
   #openedAtMs = 0;
   #renewedAtMs = Number.NEGATIVE_INFINITY;
+  #renewalGapMs = 0;
   #current: ConnectionAttempt | null = null;
   #wire: Wire | null = null;
   #prober: Prober | null = null;
@@ -134,7 +139,12 @@ export class Link {
   /** Reconnects with a new token after the node has rejected the current token. */
   renewToken(reason: string): void {
     const nowMs = this.#platform.monotonicMs();
-    if (nowMs - this.#renewedAtMs < RENEWED_MS) return;
+    const passedMs = nowMs - this.#renewedAtMs;
+    if (passedMs < this.#renewalGapMs) return;
+    const isNewRotation = passedMs > 2 * LONGEST_RENEWAL_GAP_MS;
+    this.#renewalGapMs = isNewRotation
+      ? FIRST_RENEWAL_GAP_MS
+      : Math.min(2 * this.#renewalGapMs, LONGEST_RENEWAL_GAP_MS);
     this.#renewedAtMs = nowMs;
     // Pending attempts have obtained the old token.
     if (this.isOpen) this.#search.stop();

@@ -161,6 +161,8 @@ export class Responses {
     if (call === undefined) return;
     outbox.answered(call);
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
+    // A node checks permissions only after it has accepted the token.
+    if (error.code === "PERMISSION_DENIED") this.#tokens.accepted();
     const reaction = reactionTo(call, error.code, link.hasNewTokens && !call.isDenialFinal);
     if (reaction !== "retry") outage.served(call);
     if ((reaction === "fail" && call.isDenialFinal) || !this.mayGetToken(error)) {
