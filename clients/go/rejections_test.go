@@ -49,7 +49,8 @@ func TestAWaitGets30SecondsForEachRotation(t *testing.T) {
 				t.Fatalf("the worker has stopped: %v", <-done)
 			}
 		}
-		rotate(33 * time.Second)
+		// The wait fails at its first rejection after 30 s, which can follow a backoff of 8 s.
+		rotate(39 * time.Second)
 		if err := receive(t, done); codeOf(err) != "NOT_AUTHENTICATED" {
 			t.Fatalf("Work returned %v", err)
 		}
