@@ -425,5 +425,12 @@ test("a new feature is announced once, before the next NOT_AUTHENTICATED", async
   ]);
 });
 
+test("a connection that is older than a feature learns of it at its next push", async () => {
+  const { session, coordinator, settle } = await greeted();
+  coordinator.features.push("later");
+  session.receive([{ id: 1, op: "queue.push", params: { name: "q", value: "a" } }]);
+  expect((await settle())[0]).toEqual({ event: "features", features: ["itemLabels", "later"] });
+});
+
 const isCancel = (frame: readonly unknown[]): boolean =>
   frame.every(message => Object.hasOwn(message as object, "cancel"));

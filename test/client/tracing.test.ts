@@ -43,8 +43,6 @@ beforeEach(async () => {
   const processor = { onStart() {}, onEnd, forceFlush: nothing, shutdown: nothing };
   new NodeTracerProvider({ spanProcessors: [processor] }).register();
   cluster = await startTestCluster({ nodes: 1 });
-  // A new cluster first checks that its members can store labels.
-  await cluster.advance(1000);
   hf = connect(openTelemetry());
 });
 afterEach(async () => {
@@ -97,14 +95,9 @@ test.each([false, true])(
   },
 );
 
-test("a connection that is older than the cluster's support for labels learns of it", async () => {
-  await cluster.close();
-  cluster = await startTestCluster({ nodes: 1 });
-  hf = connect(openTelemetry());
-  await hf.ready();
-  await cluster.advance(1000);
-  for (const value of [1, 2]) await hf.queue("q").push(value);
-  expect(await labelsIn("q")).toEqual([undefined, { traceparent: expect.any(String) }]);
+test("the first push to a new cluster has its labels", async () => {
+  await hf.queue("q").push(1);
+  expect(await labelsIn("q")).toEqual([{ traceparent: expect.any(String) }]);
 });
 
 test("a run starts a new trace", async () => {

@@ -34,3 +34,12 @@
   reason: contradicts-manual
   quote: *dns-promise
   why: *missing-name
+- release: 0.11.0
+  file: test/client/tracing.test.ts
+  tests:
+    - "test/client/tracing.test.ts: a connection that is older than the cluster's support for labels learns of it"
+  reason: internals
+  why: >-
+    To obtain a cluster without labels, it connects in the moment between a new cluster's readiness
+    and its choice of a log format. That moment no longer exists, so the first push has its labels
+    too. A conformance scenario and test/api/session.test.ts check the announcement of a feature.
