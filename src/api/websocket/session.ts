@@ -71,8 +71,6 @@ export class FrameSession {
   #early: unknown[] | null = null;
   /** Queues the welcome. Set only while the welcome waits for the response to a keep-alive. */
   #greetNow: (() => void) | null = null;
-  /** True while the messages that waited in vain for a login during a load are handled. */
-  #isOverdue = false;
   #open = true;
   /** The number of features that the client knows. No event may precede the welcome. */
   #announced = Number.POSITIVE_INFINITY;
@@ -240,7 +238,7 @@ export class FrameSession {
 
   #isOutdated(): boolean {
     const { caller } = this.#connection;
-    return caller !== null && !this.#isOverdue && this.#context.coordinator.isOutdated(caller);
+    return caller !== null && this.#context.coordinator.isOutdated(caller);
   }
 
   /**
@@ -262,10 +260,7 @@ export class FrameSession {
       this.#early = null;
       this.#source.pause("identity", false);
       next();
-      // Identifying the caller again would hold its writes back until the end of the load.
-      this.#isOverdue = Boolean(coordinator.loadingRefusal?.());
       if (early.length > 0) this.#take(early);
-      this.#isOverdue = false;
     };
     coordinator.identify(proof, address, identified, this.#chargeOfHello());
     if (this.#early !== null) this.#source.pause("identity", true);

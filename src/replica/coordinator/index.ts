@@ -55,6 +55,11 @@ export interface Caller {
   readonly address: string;
   /** Why the caller's credentials were rejected. */
   readonly failure?: Failure;
+  /**
+   * Set if the login gave up during a load, which leaves the caller unauthenticated. Calls `done`
+   * with the result of the check, which finishes after the load.
+   */
+  readonly lateLogin?: (done: (caller: Caller) => void) => void;
   /** The revision of the users and roles at which the caller was identified. */
   readonly revision: number;
 }
@@ -125,6 +130,8 @@ export interface CallContext {
    * client. The condition is ignored until the log uses format 7.
    */
   readonly unchangedSince?: number;
+  /** Marks a read whose result leads to a write. During a load, it has the time limit of a write. */
+  readonly precedesWrite?: boolean;
   /** Marks an expensive read, which takes turns with the expensive reads of other sources. */
   readonly source?: ReadSource;
   readonly receipt?: Receipt;

@@ -1,85 +1,13 @@
 /** While a node has no state, a write keeps its time limit and is never executed afterwards. */
 import { describe, expect, test, vi } from "vitest";
-import { FieldCodec } from "../../../src/api/calls/byte-strings.js";
-import { checkedOperations } from "../../../src/api/calls/validation.js";
 import { API_LIMITS } from "../../../src/api/limits.js";
 import { FairCalls } from "../../../src/api/overload/calls.js";
-import { FrameSession } from "../../../src/api/websocket/session.js";
 import type { Outcome } from "../../../src/replica/coordinator/index.js";
-import type { ReplicaLimits } from "../../../src/replica/index.js";
-import type { ReplicaCore } from "../../../src/replica/kernel/core.js";
 import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
-import { nodeBytes } from "../../../src/server/ports/index.js";
-import { Cluster } from "../cluster.js";
 import { CountedMemory } from "../counted-memory.js";
+import { LIMIT_MS, LONG_LOAD_MS, lagging, type World } from "./lagging-node.js";
 
-const HEAP_BYTES = 256 * 1024 * 1024;
-const LIMIT_MS = 5_000;
-const LONG_LOAD_MS = 20_000;
 const PUT = { key: "k", value: "old" };
-
-/** Node 2 lags behind a snapshot. `begin` makes it drop its state, and `end` finishes the load. */
-function lagging(limits: Partial<ReplicaLimits> = {}) {
-  const s = new Cluster(3, { heapBytes: HEAP_BYTES, ...limits });
-  const [client, other] = [s.client(2), s.client(1)];
-  s.loop.runUntil(() => s.code(other.call("user.add", { user: "ana" })) === "ok", 5_000);
-  const { lease } = s.result(client.call("lease.grant", { ttlMs: 600_000 }));
-  s.result(other.call("queue.push", { name: "q", value: "item" }));
-  const { key } = s.result(other.call("lock.acquire", { name: "held", lease })) as { key: string };
-  s.loop.advance(100);
-  s.log(2).lagging = true;
-  s.result(other.call("kv.put", { key: "missed", value: "" }));
-  s.log(1).host.snapshotWanted();
-  s.loop.runUntil(() => s.log(1).snapshots[0]?.done === true, 1_000);
-  s.live[1] = { bytes: 0.8 * HEAP_BYTES, collections: 1 };
-  const core = s.replicas[1]!.internals as ReplicaCore;
-  const { host } = s.log(2);
-  const restore = host.restore.bind(host);
-  let resume = (): void => {};
-  host.restore = (source, done) => {
-    const read: typeof source.read = take =>
-      source.read(slice => {
-        if (slice === null) resume = () => take(null);
-        else take(slice);
-      });
-    restore({ ...source, read }, done);
-  };
-  const committed = s.commandsCommitted().flat().length;
-  /** The fake log has no ticks of its own. */
-  const pass = (ms: number): void => {
-    for (let left = ms; left > 0; left -= 100) {
-      s.loop.advance(100);
-      host.turnEnded();
-    }
-  };
-  return {
-    s,
-    core,
-    client,
-    lease,
-    key,
-    pass,
-    coordinator: s.replicas[1]!.coordinator,
-    begin(): void {
-      s.log(2).jump(s.log(1));
-      s.loop.advance(1);
-      expect(core.gate.isReloading).toBe(true);
-    },
-    end(): void {
-      resume();
-      s.loop.advance(1);
-      expect(core.gate.isReloading).toBe(false);
-    },
-    /** The clients' commands that have been committed since the node fell behind. */
-    executed(): string[] {
-      pass(1_000);
-      const kinds = s.commandsCommitted().flat().slice(committed);
-      return kinds.filter(kind => !kind.startsWith("system."));
-    },
-  };
-}
-
-type World = ReturnType<typeof lagging>;
 
 const codeOf = ({ outcome }: { readonly outcome: Outcome | null }): string | null =>
   outcome === null ? null : outcome.ok ? "ok" : outcome.failure.code;
@@ -147,30 +75,25 @@ describe("during a long load, writes fail on time and are not executed", () => {
     expect(world.executed()).toEqual(["lease.grant"]);
   });
 
-  test("if they were waiting for a login", () => {
+  test("if their password was being hashed", () => {
     const world = lagging();
-    const { s, coordinator } = world;
+    const { s, core, client } = world;
+    const { hashPassword } = core.secrets;
+    const hashing = vi.spyOn(core.secrets, "hashPassword").mockImplementation((password, done) => {
+      s.loop.after(50, () => hashPassword(password, done));
+    });
+    const call = client.call("user.password", { user: "ana", password: "a long password" });
+    expect(hashing).toHaveBeenCalled();
     world.begin();
-    const messages: object[] = [];
-    const session = new FrameSession(
-      {
-        coordinator,
-        operations: checkedOperations(),
-        codec: new FieldCodec(nodeBytes, "json"),
-        clock: s.loop,
-        calls: new FairCalls({ clock: s.loop, coordinator }),
-        endOfTurn: s.loop,
-        limits: API_LIMITS,
-        observe: () => {},
-        nextRequestId: () => "r",
-      },
-      { send: sent => void messages.push(...sent), bufferedBytes: () => 0, close: () => {} },
-    );
-    session.receive([{ hello: { v: 1, token: "unknown" } }, { id: 1, op: "kv.put", params: PUT }]);
-    world.pass(2 * LIMIT_MS + 400);
-    expect(messages.at(-1)).toMatchObject({ id: 1, error: { code: "UNAVAILABLE" } });
-    world.end();
-    expect(world.executed()).toEqual([]);
+    failOnTime(world, [call]);
+  });
+
+  test("if they begin with a read", () => {
+    const world = lagging();
+    const read = () => world.client.call("kv.get", { key: "k" }, { precedesWrite: true });
+    const atBarrier = read();
+    world.begin();
+    failOnTime(world, [atBarrier, read()]);
   });
 
   test("if they were queued behind large writes", () => {
@@ -250,6 +173,35 @@ test("a forwarded write has an unknown outcome on time, and its claim stops wait
   expect(pending).toEqual([0]);
   s.result(s.client(1).call("queue.push", { name: "empty", value: "item" }));
   expect(world.executed()).toEqual(["kv.put", "queue.claim", "queue.push"]);
+});
+
+test("a job request that was forwarded after its read barrier has an unknown outcome", () => {
+  const world = lagging();
+  // A lagging node would never pass the barrier.
+  vi.spyOn(world.core.reads, "read").mockImplementationOnce(task => task.run());
+  const call = world.client.call("job.request", { job: "j", slot: 1 });
+  world.s.loop.advance(1);
+  world.begin();
+  world.pass(LIMIT_MS + 200);
+  expect([codeOf(call), world.executed()]).toEqual(["OUTCOME_UNKNOWN", ["job.request"]]);
+});
+
+test("a write that one snapshot may contain has an unknown outcome during the next load", () => {
+  const world = lagging();
+  const { s, client } = world;
+  const request = { client: "00112233445566aa", number: 1, low: 1 };
+  s.logs.autoCommit = false;
+  const put = client.call("kv.put", PUT, { request });
+  s.loop.advance(1);
+  world.begin();
+  // Without a leader, the write waits to be sent again, like a write that was never sent.
+  s.log(2).see({ term: s.log(2).leadership().term, leader: null, serving: false });
+  world.end();
+  world.begin();
+  expect(put.outcome).toBeNull();
+  world.pass(LIMIT_MS + 200);
+  s.logs.commit();
+  expect([codeOf(put), world.executed()]).toEqual(["OUTCOME_UNKNOWN", ["kv.put"]]);
 });
 
 test("after a short load, a connection's writes run in order, even if they commit slowly", () => {

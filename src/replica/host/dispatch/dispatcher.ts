@@ -11,7 +11,7 @@ import { bytesOfParams, WaitingRoom } from "../../kernel/gate/room.js";
 import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { isCheckedOnlyOnce, leasesOf } from "../../kernel/permissions/operation-permissions.js";
 import type { ExpensiveCall } from "../../kernel/reads/expensive-reads.js";
-import { starting } from "../../kernel/results/failure.js";
+import { cancelled, starting } from "../../kernel/results/failure.js";
 import { restoreMark } from "./marked-keys.js";
 import { OPERATIONS } from "./table.js";
 import { workingBytes } from "./working-bytes.js";
@@ -131,7 +131,25 @@ function isExempt<Name extends OperationName>({ core, operation }: PendingCall<N
   return OPERATION_TABLE[operation].access === "open";
 }
 
+/**
+ * Starts the call as the user that a late login finds. Writes must not wait here, because later
+ * writes of their connection could overtake them.
+ */
+function startAfterLogin<Name extends OperationName>(call: PendingCall<Name>): void {
+  call.onCancel = () => call.fail(cancelled());
+  call.caller.lateLogin?.(caller => {
+    call.onCancel = null;
+    call.caller = caller;
+    if (call.connection.hasLeft) call.drop();
+    else if (!call.answered) start(call);
+  });
+}
+
 function start<Name extends OperationName>(call: PendingCall<Name>): void {
+  if (call.caller.lateLogin !== undefined && call.mayOutlastLoad) {
+    startAfterLogin(call);
+    return;
+  }
   const { core, operation, params, connection } = call;
   const { proposals } = core;
   const { nextNumber } = proposals;

@@ -13,7 +13,8 @@ interface Login {
 
 /**
  * Password checks and read barriers stand still during a load. The wait is limited then, because
- * the request may be a write, which would otherwise arrive after the load as if it were new.
+ * the request may be a write, which would otherwise arrive after the load as if it were new. The
+ * check continues, so that a read can use its result (see `Caller.lateLogin`).
  */
 export function identify(
   core: ReplicaCore,
@@ -31,9 +32,19 @@ export function identify(
     stopWaiting?.();
     notify(caller);
   };
-  core.identification.identify(proof, address, finish);
+  let checked: Caller | null = null;
+  const reads: (typeof done)[] = [];
+  core.identification.identify(proof, address, caller => {
+    checked = caller;
+    finish(caller);
+    for (const resume of reads.splice(0)) resume(caller);
+  });
   if (waiter === null) return;
   memory?.keep();
-  const { loadWaits } = core;
-  stopWaiting = loadWaits.add(loadWaits.loadMs, () => finish(nobodyAt(address, loading())));
+  const lateLogin = (resume: typeof done): void => {
+    if (checked === null) reads.push(resume);
+    else resume(checked);
+  };
+  const giveUp = (): void => finish({ ...nobodyAt(address, loading()), lateLogin });
+  stopWaiting = core.loadWaits.add(core.loadWaits.loadMs, giveUp);
 }

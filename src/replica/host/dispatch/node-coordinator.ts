@@ -89,6 +89,8 @@ export class NodeCoordinator implements Coordinator {
   }
 
   isOutdated(caller: Caller): boolean {
+    // Each further login would give up too, and hold back the connection's writes meanwhile.
+    if (caller.lateLogin !== undefined && this.#core.gate.isReloading) return false;
     return this.#core.identification.isOutdated(caller);
   }
 

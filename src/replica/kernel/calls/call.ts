@@ -34,19 +34,14 @@ import type { OutboxItem, Recipient } from "./outbox.js";
 /** A response that takes less time than this to encode counts as small. */
 const SMALL_MS = 0.05;
 
-/** A read or a keep-alive does no harm if it runs late. */
-const mayOutlastLoad = (operation: OperationName, params: object): boolean =>
-  OPERATION_KINDS[operation] !== "write" ||
-  operation === "lease.keepalive" ||
-  (operation === "kv.txn" && readsOnly(params as TxnBranches));
-
 export class PendingCall<Name extends OperationName> implements Call, OutboxItem, ProposingCall {
   readonly core: ReplicaCore;
   readonly connection: ClientConnection;
   readonly operation: Name;
   readonly params: ParamsOf<Name>;
   readonly context: CallContext;
-  readonly caller: Caller;
+  /** Changes only before the call has begun (see `Caller.lateLogin`). */
+  caller: Caller;
   readonly permission: PermissionCheck<Name>;
   /** Null once delivered, because the tables of finished waits would keep the HTTP request alive. */
   #done: ((outcome: Outcome<Name>) => void) | null;
@@ -91,6 +86,14 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     return this.#outcome !== null;
   }
 
+  /** A read or a keep-alive does no harm if it runs late, unless a write follows it. */
+  get mayOutlastLoad(): boolean {
+    const { operation, params, context } = this;
+    if (context.precedesWrite === true) return false;
+    if (operation === "kv.txn") return readsOnly(params as TxnBranches);
+    return OPERATION_KINDS[operation] !== "write" || operation === "lease.keepalive";
+  }
+
   /**
    * Makes a write fail on time if a load delays it before it has begun or proposed a command. A
    * handler that waits before it proposes must call this method again.
@@ -98,7 +101,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   limitLoadWait(): void {
     const sinceMs = this.#arrivedLoadMs;
     if (sinceMs === null || this.answered || this.#stopLoadLimit !== null) return;
-    if (mayOutlastLoad(this.operation, this.params)) return;
+    if (this.mayOutlastLoad) return;
     this.#stopLoadLimit = this.core.loadWaits.add(sinceMs, () => {
       if (this.#cancellation !== null) this.core.gate.withdraw(this.#cancellation);
       this.leaveGate?.();
@@ -110,6 +113,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   begin(): boolean {
     this.#endLoadLimit();
     this.hasBegun = true;
+    // A read may still have to wait for its barrier.
+    if (this.context.precedesWrite === true) this.limitLoadWait();
     return !this.answered;
   }
 
