@@ -47,6 +47,8 @@ async function start(memoryBytes: () => number) {
     node,
     reads,
     barriers: () => expect.poll(() => read.mock.calls.length, QUICKLY),
+    passFirstBarrier: () => read.mock.calls[0]![0].run(),
+    abandonedBytes: () => metric('bytes{kind="abandoned"}'),
     abandoned: () => expect.poll(() => metric('bytes{kind="abandoned"}'), QUICKLY),
     refusals: (kind: string) => metric(`refusals_total{kind="${kind}"}`),
     connect(bytes: Buffer): Hog {
@@ -70,10 +72,10 @@ async function start(memoryBytes: () => number) {
 const txn = (value: string) => ({ compare: [{ key: "k", target: "value", op: "=", value }] });
 
 /** A comparison of a range makes the transaction an expensive read. */
-const grpcTxn = (id: number, value: string): Buffer => {
+const grpcTxn = (id: number, value: string, metadata: [string, string][] = []): Buffer => {
   const [key, range_end] = [Buffer.from("a"), Buffer.from("b")];
   const compare = [{ key, range_end, target: 3, value: Buffer.from(value) }];
-  return grpc(id, "KV/Txn", grpcFrame(new MessageType("TxnRequest").encode({ compare })));
+  return grpc(id, "KV/Txn", grpcFrame(new MessageType("TxnRequest").encode({ compare })), metadata);
 };
 
 const GATEWAY_TXN = JSON.stringify({
@@ -82,13 +84,22 @@ const GATEWAY_TXN = JSON.stringify({
 const NATIVE_TXN = JSON.stringify(txn(VALUE));
 
 /** The node reads the status of these leases for its welcome. */
-function helloWithLeases(count: number): Buffer {
+function helloWithLeases(count: number, token?: string): Buffer {
   const leases = Array.from({ length: count }, (_, i) => (2 ** 52 + i).toString(16));
   return Buffer.concat([
     Buffer.from(upgrade()),
-    webSocketFrame(JSON.stringify([{ hello: { v: 1, leases } }])),
+    webSocketFrame(JSON.stringify([{ hello: { v: 1, leases, token } }])),
   ]);
 }
+
+const UNKNOWN_TOKEN: [string, string][] = [["token", "unknown"]];
+
+const txnWithUnknownToken = (): Buffer =>
+  post(
+    "/v1/kv/txn",
+    `Authorization: Bearer unknown\r\nContent-Length: ${NATIVE_TXN.length}\r\n`,
+    NATIVE_TXN,
+  );
 
 /** Each of these requests waits for a read barrier, and has 15,000 bytes. */
 const REQUESTS: Readonly<Record<string, () => Buffer>> = {
@@ -104,12 +115,9 @@ const REQUESTS: Readonly<Record<string, () => Buffer>> = {
   "etcd's gateway": () => posted("/v3/kv/txn", GATEWAY_TXN),
   "etcd's v2 API": () =>
     Buffer.from(`GET /v2/keys/k?quorum=true HTTP/1.1\r\nHost: localhost\r\nX: ${VALUE}\r\n\r\n`),
-  "HTTP/1.1, before its login": () =>
-    post(
-      "/v1/kv/txn",
-      `Authorization: Bearer unknown\r\nContent-Length: ${NATIVE_TXN.length}\r\n`,
-      NATIVE_TXN,
-    ),
+  "HTTP/1.1, before its login": txnWithUnknownToken,
+  "a WebSocket, before its login": () => helloWithLeases(1_000, "unknown"),
+  "gRPC, before its login": () => http2(grpcTxn(1, VALUE, UNKNOWN_TOKEN)),
 };
 
 test.each(Object.entries(REQUESTS))("a call over %s stays counted", async (_name, bytes) => {
@@ -121,6 +129,51 @@ test.each(Object.entries(REQUESTS))("a call over %s stays counted", async (_name
   await abandoned().toBeGreaterThan(VALUE.length);
   release();
   await abandoned().toBe(0);
+});
+
+test("a call that starts after its HTTP client has left is counted", async () => {
+  const { hold, connect, barriers, passFirstBarrier, abandoned } = await start(() => 16 * MIB);
+  hold("flush");
+  const { socket } = connect(txnWithUnknownToken());
+  await barriers().toBe(1);
+  socket.resetAndDestroy();
+  await abandoned().toBeGreaterThan(0);
+  passFirstBarrier();
+  await barriers().toBe(2);
+  await abandoned().toBeGreaterThan(VALUE.length);
+});
+
+/** A watch from a future revision waits for a read barrier. */
+const watches = (count: number, key: string): string =>
+  JSON.stringify({ create_request: { key: btoa(key), start_revision: 1_000 } }).repeat(count);
+
+const WATCHES = watches(1_000, "k");
+
+test.each([
+  ["gRPC", () => http2(grpc(1, "Watch/Watch", Buffer.alloc(0), UNKNOWN_TOKEN))],
+  [
+    "etcd's gateway",
+    () =>
+      post("/v3/watch", `Authorization: unknown\r\nContent-Length: ${WATCHES.length}\r\n`, WATCHES),
+  ],
+])("a stream over %s that waits for its login counts as one small call", async (_name, bytes) => {
+  const { hold, connect, barriers, abandoned, abandonedBytes } = await start(() => 16 * MIB);
+  hold("flush");
+  const { socket } = connect(bytes());
+  await barriers().toBeGreaterThan(0);
+  socket.resetAndDestroy();
+  await abandoned().toBeGreaterThan(0);
+  expect(await abandonedBytes()).toBeLessThan(10_000);
+});
+
+test("each abandoned watch of a stream counts with its own size", async () => {
+  const { hold, connect, barriers, abandoned, abandonedBytes } = await start(() => 16 * MIB);
+  hold("flush");
+  const { socket } = connect(posted("/v3/watch", watches(20, VALUE)));
+  await barriers().toBe(20);
+  socket.resetAndDestroy();
+  await abandoned().toBeGreaterThan(20 * VALUE.length);
+  expect(await abandonedBytes()).toBeLessThan(40 * VALUE.length);
 });
 
 test("hellos whose clients have left are limited, and later hellos are still welcomed", async () => {

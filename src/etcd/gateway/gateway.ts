@@ -113,6 +113,8 @@ export class JsonGateway {
       }
       const messages = messagesIn(method, body);
       admit(call, request.raw, decodedBytes(messages));
+      // Each message may start a call, and none of these calls keeps the whole body.
+      call.memory = new CallCharge(call.source.account, CALL_BYTES);
       this.#pass(call, method.open(call), messages, 0);
     } catch (error) {
       fail(error);

@@ -41,7 +41,11 @@ export function deferringOpen(
       };
       admit(stream, admitted, refuse);
       isLate = true;
-      if (reader === null) stream.pause(true);
+      if (reader === null) {
+        stream.pause(true);
+        // The decision may outlast the stream, whose requests are then no longer counted.
+        stream.whenOver(() => void early.splice(0));
+      }
       return (
         reader ?? {
           message: request => pass(opened => opened.message(request)),

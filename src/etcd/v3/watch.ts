@@ -9,6 +9,7 @@
 import type { EndEvent, PushedEvent, WatchEvent } from "holdfast-protocol";
 import { CALL_BYTES, NO_MEMORY } from "../../api/overload/memory.js";
 import type { Call, Connection, Failure } from "../../replica/coordinator/index.js";
+import { CallCharge } from "../../transport/memory/account.js";
 import type { Method, RequestReader, RpcStream } from "../grpc/method.js";
 import { RequestWindow } from "../grpc/request-window.js";
 import type { Backend } from "./backend.js";
@@ -142,7 +143,9 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     // If the request has no start revision, the watch starts at this node's current revision,
     // without asking the leader. The changes of that revision itself are then filtered out.
     const params = { from: start > 0 ? start : revision, ...optionsOf(request), ...span };
-    const { caller, memory } = this.#stream;
+    const { caller, source } = this.#stream;
+    const bytes = bytesOfWatch(request);
+    const memory = new CallCharge(source.account, bytes);
     const known = caller === null ? {} : { caller };
     const context = { id: number, splitsEvents: true, memory, ...known };
     this.#inProgress.begin();
@@ -151,8 +154,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
       if (outcome.ok) this.#send(start > 0 ? outcome.result.revision : revision, created(id));
       else this.#failed(number, id, outcome.failure);
     });
-    const bytes = bytesOfWatch(request);
-    this.#stream.source.account.charge(bytes);
+    source.account.charge(bytes);
     this.#watches.set(number, {
       id,
       bytes,
