@@ -111,6 +111,7 @@ export class Backend {
     call: RpcCall,
     name: Name,
     params: ParamsOf<Name>,
+    options?: Pick<CallContext, "precedesWrite">,
   ): Promise<ResultOf<Name>> {
     const { source } = call;
     const { calls } = this.context;
@@ -119,7 +120,8 @@ export class Backend {
     return new Promise((resolve, reject) => {
       const reads = isRead ? this.#readsOf(call).add(reject) : undefined;
       const done = this.#settling(name, resolve, reject, reads);
-      const context = name === "kv.delete" || name === "kv.txn" ? releasing(call) : contextOf(call);
+      const own = name === "kv.delete" || name === "kv.txn" ? releasing(call) : contextOf(call);
+      const context = options === undefined ? own : { ...own, ...options };
       calls.call(source, this.#connectionOf(source), name, params, context, done);
     });
   }

@@ -28,6 +28,14 @@ const keepsChanging = (): RpcError =>
     "holdfast: the lock's key was not deleted because it is written continuously; stop the writer or revoke the lease",
   );
 
+type Seen = KeyVersion & { readonly createRevision: number };
+
+async function lookAt(backend: Backend, call: RpcCall, key: string): Promise<Seen | undefined> {
+  const params = { key, consistency: "serializable" } as const;
+  const { records } = await backend.ask(call, "kv.range", params, { precedesWrite: true });
+  return records[0];
+}
+
 /** Deletes the key, if it was created at `created` or if no revision is given. */
 export async function leave(
   backend: Backend,
@@ -37,9 +45,9 @@ export async function leave(
 ): Promise<Deletion> {
   // A key that is unchanged since `created` has had only the grant that the caller means. Even a
   // late request may delete it, which matters because Go's election cannot resign a second time.
-  let seen: (KeyVersion & { readonly createRevision: number }) | undefined =
+  let seen: Seen | undefined =
     created === undefined
-      ? (await backend.ask(call, "kv.range", { key, consistency: "serializable" })).records[0]
+      ? await lookAt(backend, call, key)
       : { createRevision: created, modRevision: created };
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const isRequest = isNamedAfter(key, seen?.lease);
