@@ -257,7 +257,9 @@ func (in *instance) awaitRemoval() {
 // registration if another process has written the key.
 func (in *instance) watch(ctx context.Context, from int64) bool {
 	c := in.c
-	sub := &subscription{op: "watch.start", params: fields{"key": in.key}, next: from}
+	sub := &subscription{
+		op: "watch.start", params: fields{"key": in.key}, next: from, reached: from - 1,
+	}
 	for ctx.Err() == nil {
 		err := c.follow(ctx, sub, in.isIntact)
 		if err == nil || errors.Is(err, ErrCompacted) {

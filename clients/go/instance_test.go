@@ -149,3 +149,22 @@ func TestMembersWarnsOfAValueThatDoesNotFitItsType(t *testing.T) {
 		}
 	})
 }
+
+func TestLiveMapListsAgainIfTheClusterChangesDuringItsList(t *testing.T) {
+	atGrantingNode(t, script{unanswered: "kv.range"}, func(n *grantingNode) {
+		must(n.c.KV.Put(n.ctx, "a", nil))
+		opened := background(func() error {
+			_, err := n.c.KV.Live(n.ctx, "c/")
+			return err
+		})
+		records := []fields{{"key": "c/a", "value": "old", "modRevision": 1}}
+		r := n.last("kv.range")
+		r.send(fields{"id": r.ID, "ok": fields{"revision": 1, "more": true, "records": records}})
+		n.change(func(s *script) { s.restores++ })
+		n.reconnect()
+		r = n.last("kv.range")
+		r.send(fields{"id": r.ID, "ok": fields{"revision": 1}})
+		check(receive(n.t, opened))
+		wantEqual(n.t, "whether the map lists again", n.last("kv.range") != r, true)
+	})
+}

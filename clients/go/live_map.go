@@ -143,7 +143,7 @@ func (m *LiveMap) load(ctx context.Context) (*subscription, error) {
 	m.mu.Unlock()
 	return &subscription{
 		op: "watch.start", params: fields{"prefix": m.prefix},
-		next: revision + 1, cluster: cmp.Or(cluster, m.c.clusterID()),
+		next: revision + 1, reached: revision, cluster: cmp.Or(cluster, m.c.clusterID()),
 	}, nil
 }
 

@@ -29,6 +29,9 @@ type subscription struct {
 	latest  bool
 	next    int64  // the first revision that has not been received, or 0 for the current revision
 	cluster string // the cluster to which next refers
+	// reached is the highest revision that the cluster has reported. The caller's first revision
+	// does not count, because it may be in the future.
+	reached int64
 	// noHistory is true if the operation takes no from, and always starts with the current state.
 	noHistory bool
 	stream    *stream // the current stream, or nil; the client's lock guards it
@@ -76,7 +79,7 @@ func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*me
 		case ctx.Err() != nil:
 			return contextError(ctx, sub.op)
 		case err.Code == "HISTORY_GONE" && sub.latest:
-			sub.next = 0
+			sub.next, sub.reached = 0, 0
 		case !err.Retryable || c.hasFoundNoCluster():
 			return err
 		}
@@ -128,7 +131,8 @@ func (c *Client) followStream(
 			if m.Revision < sub.next && !sub.latest {
 				continue
 			}
-			if sub.next = m.Revision + 1; !deliver(m) {
+			sub.next, sub.reached = m.Revision+1, max(sub.reached, m.Revision)
+			if !deliver(m) {
 				return false, nil
 			}
 		}
@@ -163,6 +167,12 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 			return &Error{Op: k.op, Code: "HISTORY_GONE",
 				Message: "the endpoints now belong to a different cluster; read the keys again"}
 		}
+		// A lagging member confirms an outdated revision only if it has already applied from.
+		if started.Revision < sub.reached && started.Revision < sub.next {
+			return &Error{Op: k.op, Code: "HISTORY_GONE",
+				Message: "the cluster has returned to an earlier revision; read the keys again"}
+		}
+		sub.reached = max(sub.reached, started.Revision)
 		if sub.next == 0 && !sub.latest {
 			sub.next = started.Revision + 1 // A reconnect before the first event must miss nothing.
 		}

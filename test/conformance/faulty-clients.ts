@@ -276,4 +276,18 @@ export const FAULTS: readonly Fault[] = [
     scenario: "a registry's instance follows its key in another cluster with lower revisions",
     step: { stored: "api/a", json: 1, isWatched: true },
   },
+  {
+    name: "a lagging member counts as a recreated cluster",
+    find: / and revision < self\.next:/,
+    replace: ":",
+    scenario: "a watch does not mistake a lagging member for a recreated cluster",
+    step: { told: "watch", key: "a2" },
+  },
+  {
+    name: "the caller's first revision counts as reached",
+    find: /self\._reached = reached/,
+    replace: "self._reached = start - 1",
+    scenario: "a watch from a future revision keeps waiting, unless its cluster is recreated",
+    step: { request: "unanswered" },
+  },
 ];

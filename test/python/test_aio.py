@@ -194,6 +194,15 @@ def test_an_instance_is_registered_again_also_after_its_watch_has_ended(run):
     run(lambda hf: asyncio.wait_for(work(hf), 20))
 
 
+def test_members_include_values_with_nan_and_infinity(run):
+    async def work(hf):
+        await hf.kv.put("loads/a", '{"load": NaN, "limit": Infinity}')
+        members = await hf.registry("loads").members()
+        assert [(one.id, one.value["limit"]) for one in members.list] == [("a", float("inf"))]
+
+    run(work)
+
+
 def test_who_waits_for_a_lost_cluster_learns_that_the_client_was_closed():
     async def main():
         refused = asyncio.Event()

@@ -199,7 +199,8 @@ class Driver:
         await self.results[command["of"]].extend()
 
     async def do_watch(self, command: dict[str, Any]) -> None:
-        changes = self.clients[command["client"]].kv.watch(prefix=command["prefix"])
+        kv = self.clients[command["client"]].kv
+        changes = kv.watch(prefix=command["prefix"], start=command.get("from", 0))
         async for change in changes:
             self.tell(command["as"], event="change", key=change.key)
 

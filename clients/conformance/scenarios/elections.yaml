@@ -117,3 +117,26 @@
     - { answer: third, ok: { revision: 90 } }
     - { event: observe, stream: third, revision: 90, leader: { name: e, key: e/2, token: 2, lease: b, value: two } }
     - { told: observer, event: leader, value: two }
+
+- name: an observer begins again in a recreated cluster, and forgets the old revisions
+  why: the cluster keeps its id, and the observer would report the old leader forever
+  hold: [election.observe]
+  steps:
+    - { call: observer, do: observe, election: e }
+    - { request: first, op: election.observe }
+    - { answer: first, ok: { revision: 50 } }
+    - { event: observe, stream: first, revision: 50, leader: { name: e, key: e/1, token: 1, lease: a, value: one } }
+    - { told: observer, event: leader, value: one }
+    - { cut: true }
+    - { request: second, op: election.observe, params: { from: 51 } }
+    - { answer: second, ok: { revision: 3 } }
+    - { cancelled: second }
+    - { request: third, op: election.observe, atMost: { from: 0 } }
+    - { answer: third, ok: { revision: 3 } }
+    - { event: observe, stream: third, revision: 3, leader: { name: e, key: e/2, token: 2, lease: b, value: two } }
+    - { told: observer, event: leader, value: two }
+    - { cut: true }
+    - { request: fourth, op: election.observe, params: { from: 4 } }
+    - { answer: fourth, ok: { revision: 3 } }
+    - { event: observe, stream: fourth, revision: 4 }
+    - { told: observer, event: leader, value: null }

@@ -80,6 +80,23 @@
     - { answer: again, ok: { revision: 4, records: [{ key: c/a, value: new, modRevision: 3 }] } }
     - { told: map, event: map, contents: { a: new } }
 
+- name: a live map lists again if a recreated cluster is below the revision of its list
+  why: the cluster keeps its id, and may be recreated before it has confirmed the first watch
+  hold: [kv.range, watch.start]
+  steps:
+    - { call: map, do: live, prefix: c/ }
+    - { request: list, op: kv.range }
+    - { answer: list, ok: { revision: 10, records: [{ key: c/a, value: old, modRevision: 3 }] } }
+    - { request: first, op: watch.start, params: { from: 11 } }
+    - { answer: first, ok: { revision: 4 } }
+    - { request: again, op: kv.range }
+    - { answer: again, ok: { revision: 4, records: [{ key: c/a, value: new, modRevision: 3 }] } }
+    - { told: map, event: map, contents: { a: new } }
+    - { request: second, op: watch.start, params: { from: 5 } }
+    - { answer: second, ok: { revision: 4 } }
+    - { event: watch, stream: second, revision: 5, changes: [{ kind: delete, key: c/a }] }
+    - { told: map, event: map, contents: {} }
+
 - name: a live map reports that its permission was revoked
   why: the program would otherwise use outdated settings without knowing it
   hold: [kv.range, watch.start]

@@ -37,7 +37,6 @@
           - { key: api/broken, value: "{", createRevision: 1 }
           - { key: api/empty, value: "", createRevision: 2 }
           - { key: api/marked, value: "\uFEFF1", createRevision: 3 }
-          - { key: api/nan, value: "NaN", createRevision: 4 }
           - { key: api/v2/a, value: "2", createRevision: 5 }
     - { told: members, event: members, list: [[marked, 1]] }
 
@@ -173,6 +172,20 @@
     - { stored: api/a, json: 1 }
     - { store: api/a, value: "2", lease: f2 }
     - { told: me, event: replaced }
+
+- name: a registry's instance writes again if a recreated cluster is below the revision of its write
+  why: the cluster keeps its id, and may be recreated before it has confirmed the first watch
+  storesKeys: true
+  hold: [watch.start]
+  steps:
+    - { call: me, do: register, service: api, id: a, value: 1 }
+    - { request: first, op: watch.start }
+    - { store: api/a, value: null, unseen: true, revision: 5 }
+    - { serve: watch.start }
+    - { answer: first, ok: { revision: 5 } }
+    - { stored: api/a, json: 1, isWatched: true }
+    - { store: api/a, value: null }
+    - { stored: api/a, json: 1 }
 
 - name: a registry's instance replaces a key that was restored from a backup
   why: the key belongs to a predecessor with the same id, which has long exited

@@ -82,3 +82,54 @@
     - { told: watch, event: change, key: a1 }
     - { cut: true }
     - { request: second, op: watch.start, params: { from: 51 } }
+
+- name: a watch fails if a recreated cluster is below a revision that the watch has received
+  why: the cluster keeps its id, and the watch would miss every change up to the old revision
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first, ok: { revision: 10 } }
+    - { event: watch, stream: first, revision: 50, changes: [{ kind: put, key: a1, value: "" }] }
+    - { told: watch, event: change, key: a1 }
+    - { cut: true }
+    - { request: second, op: watch.start, params: { from: 51 } }
+    - { answer: second, ok: { revision: 49 } }
+    - { result: watch, error: HISTORY_GONE }
+    - { cancelled: second }
+
+- name: a watch from a future revision keeps waiting, unless its cluster is recreated
+  why: only the revisions that the cluster has reported show that history was lost
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a, from: 1000 }
+    - { request: first, op: watch.start, params: { from: 1000 } }
+    - together:
+        - { answer: first, ok: { revision: 10 } }
+        - { event: end, stream: first, error: { code: SLOW_READER, message: ended } }
+    - { request: unanswered, op: watch.start }
+    - { cut: true }
+    - { request: second, op: watch.start, params: { from: 1000 } }
+    - together:
+        - { answer: second, ok: { revision: 10 } }
+        - { event: end, stream: second, error: { code: SLOW_READER, message: ended } }
+    - { request: interrupted, op: watch.start }
+    - { cut: true }
+    - { request: third, op: watch.start, params: { from: 1000 } }
+    - { answer: third, ok: { revision: 9 } }
+    - { result: watch, error: HISTORY_GONE }
+
+- name: a watch does not mistake a lagging member for a recreated cluster
+  why: a member that has applied the first revision of a watch confirms it without catching up
+  hold: [watch.start]
+  steps:
+    - { call: watch, do: watch, prefix: a, from: 5 }
+    - { request: first, op: watch.start }
+    - { answer: first, ok: { revision: 50 } }
+    - { event: watch, stream: first, revision: 11, changes: [{ kind: put, key: a1, value: "" }] }
+    - { told: watch, event: change, key: a1 }
+    - { cut: true }
+    - { request: second, op: watch.start, params: { from: 12 } }
+    - { answer: second, ok: { revision: 12 } }
+    - { event: watch, stream: second, revision: 12, changes: [{ kind: put, key: a2, value: "" }] }
+    - { told: watch, event: change, key: a2 }

@@ -41,6 +41,7 @@ type command struct {
 	FinishOnClose                               bool
 	TZ, OnAbandon, Progress                     string
 	EveryMs, AtMs, FromMs, ToMs, ForMs, GraceMs *int64
+	From                                        int64
 	Description, Reason, Logs                   string
 	Private, DryRun, Quits, UntilEmpty          bool
 	Params                                      fields
@@ -389,7 +390,7 @@ func (t *task) execute(
 func (t *task) executeLasting(ctx context.Context, hf *holdfast.Client, c *command) error {
 	switch c.Do {
 	case "watch":
-		for change, err := range hf.KV.Watch(ctx, c.Prefix) {
+		for change, err := range hf.KV.Watch(ctx, c.Prefix, holdfast.From(c.From)) {
 			if err != nil {
 				return err
 			}

@@ -12,7 +12,9 @@ import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import { closedError, type SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
-import type { Entry, Kv, Registration } from "./kv-types.js";
+import { changesOf } from "./key-records.js";
+import type { Change, Entry, Kv, Registration } from "./kv-types.js";
+import { Stream } from "./streams.js";
 
 /** The delay before retrying the registration or the watch. */
 const AGAIN_MS = 1_000;
@@ -184,14 +186,25 @@ export class Instance<T> implements Registration<T> {
     return null;
   }
 
+  #changes(): Stream<Change> {
+    const plan = {
+      op: "watch.start" as const,
+      params: { key: this.#key },
+      from: this.#revision + 1,
+      reached: this.#revision,
+      resumesFromStart: true,
+      items: changesOf,
+    };
+    return new Stream<Change>(this.#context.platform, this.#context.requests, plan, this.signal);
+  }
+
   /** Watches the key, to detect when the key is deleted or another process takes it over. */
   async #follow(): Promise<void> {
     this.#isWatchDenied = false;
     while (!this.signal.aborted) {
       const { signal } = this;
       try {
-        const changes = this.#kv.watch({ key: this.#key, from: this.#revision + 1, signal });
-        for await (const change of changes) {
+        for await (const change of this.#changes()) {
           // Ignore a change that this instance has already overwritten.
           if (change.revision <= this.#revision) continue;
           if (change.kind === "delete") await this.#registerAgain();

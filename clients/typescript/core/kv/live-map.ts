@@ -155,6 +155,7 @@ export class LiveMapImpl implements LiveMap {
       op: "watch.start" as const,
       params: { prefix: this.prefix },
       from: this.#revision + 1,
+      reached: this.#revision,
       resumesFromStart: true,
       items: stepsOf,
     };

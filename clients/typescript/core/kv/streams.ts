@@ -11,6 +11,7 @@ import { errorFrom, type HoldfastError } from "../errors.js";
 import type { Cancel, Platform } from "../platform.js";
 import { fieldsOf } from "../protocol/parse.js";
 import { Call, type Fields, STREAM } from "../request/call.js";
+import { historyGone } from "../request/failures.js";
 import { rejectionOf } from "../request/for-caller.js";
 import type { Requests } from "../request/requests.js";
 import type { StreamSink } from "../request/stream-sinks.js";
@@ -40,6 +41,8 @@ export interface StreamPlan<Item> {
   readonly params: Readonly<Record<string, unknown>>;
   /** The first revision to report. By default, the stream reports changes after it starts. */
   readonly from?: number;
+  /** A revision that the cluster has reported, such as the revision of a listing. */
+  readonly reached?: number;
   /** True if no event after the start of the stream may be missed. */
   readonly resumesFromStart: boolean;
   /** True if the operation takes no `from`, and always starts with the current state. */
@@ -82,6 +85,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   #error: { readonly reason: unknown } | null = null;
   /** The first revision that has not been delivered, or 0 if that revision is not yet known. */
   #next: number;
+  /** The highest revision that the cluster has reported. The caller's `from` may be in the future. */
+  #reached: number;
+  /** True if this connection has confirmed the stream, so the cluster cannot have changed since. */
+  #isConfirmed = false;
   #call: Call | null = null;
   /** The last delivered item, if {@link StreamPlan.isSame} needs it. */
   #last: { readonly item: Item } | null = null;
@@ -107,6 +114,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#plan = plan;
     this.#signal = signal;
     this.#next = plan.from ?? 0;
+    this.#reached = plan.reached ?? 0;
     this.#begin();
   }
 
@@ -167,6 +175,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
 
   onConnection(isOpen: boolean): void {
     this.#isConnected = isOpen;
+    this.#isConfirmed = false;
     this.#call = null;
     if (isOpen) this.#start();
   }
@@ -206,6 +215,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
       // If a node sends an item again, do not deliver the duplicate.
       if (this.#plan.resumesFromStart && revision < this.#next) return;
       this.#next = revision + 1;
+      this.#reached = Math.max(this.#reached, revision);
     }
     for (const item of items) if (!this.#isRepeated(item)) this.#deliver(item);
     if (this.#items.length > MAX_UNREAD || this.#unreadLength > MAX_UNREAD_LENGTH) this.#stop();
@@ -260,9 +270,17 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   #started(ok: Fields): void {
     this.#warnAtMs = null;
     const revision = ok.revision;
-    if (!this.#plan.resumesFromStart || typeof revision !== "number") return;
+    if (typeof revision !== "number") return;
+    // A lagging member confirms an outdated revision only if it has already applied `from`.
+    if (!this.#isConfirmed && revision < this.#reached && revision < this.#next) {
+      this.#stop();
+      this.#broken(historyGone("the cluster has returned to an earlier revision"));
+      return;
+    }
+    this.#isConfirmed = true;
+    this.#reached = Math.max(this.#reached, revision);
     // Record the start revision, so that a reconnect before the first event misses nothing.
-    if (this.#next === 0) this.#next = revision + 1;
+    if (this.#plan.resumesFromStart && this.#next === 0) this.#next = revision + 1;
   }
 
   /** Handles a stream that the node has closed or rejected. */
@@ -273,6 +291,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#requests.endStream(id, false);
     if (code === "HISTORY_GONE" && this.#mayBeginAnew) {
       this.#next = 0;
+      this.#reached = 0;
       this.#beganAnew = true;
     } else if (error !== undefined && !this.#mayPass(error)) {
       this.#fail(error);

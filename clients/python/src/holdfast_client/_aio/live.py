@@ -176,7 +176,7 @@ class LiveMap(HidesInternals, Mapping[str, str]):
             return [(int(event.get("revision") or 0), changes_of(event))]
 
         params = {"prefix": self.prefix}
-        how = {"start": self.revision + 1, "denied_ms": FOREVER}
+        how = {"start": self.revision + 1, "reached": self.revision, "denied_ms": FOREVER}
         self._reader = Reader(self._context, "watch.start", params, steps, **how)
         taken = 0
         async for revision, changes in self._reader:

@@ -17,7 +17,8 @@ from ..errors import HoldfastError, LockLost, invalid
 from .context import Context, log
 from .kv import Kv
 from .live import LiveMap
-from .records import Change
+from .reader import Reader
+from .records import Change, changes_of
 from .session import Session
 
 T = TypeVar("T")
@@ -220,8 +221,11 @@ class Registration(HidesInternals):
     async def _follow(self) -> None:
         """Watches the key to detect a manual deletion or a takeover by another process."""
         while True:
+            params = {"key": self._key}
+            how = {"start": self._revision + 1, "reached": self._revision}
             try:
-                async with self._kv.watch(self._key, start=self._revision + 1) as changes:
+                changes = Reader(self._context, "watch.start", params, changes_of, **how)
+                async with changes:
                     async for change in changes:
                         self._notice(change)
             except HoldfastError as error:
@@ -241,11 +245,6 @@ class Registration(HidesInternals):
             self._again.set()
         elif change.lease not in self._leases:
             self._replaced()
-
-
-def _reject(constant: str) -> None:
-    """Rejects NaN and the infinities, which the other clients cannot parse."""
-    raise ValueError(f"{constant} is not JSON")
 
 
 class Members(HidesInternals):
@@ -271,7 +270,7 @@ class Members(HidesInternals):
             if entry is None or "/" in name:  # Nested keys belong to other services.
                 continue
             try:
-                value = json.loads(entry.value.removeprefix("\ufeff"), parse_constant=_reject)
+                value = json.loads(entry.value.removeprefix("\ufeff"))
             except ValueError:
                 continue
             self._parsed[name] = Member(name, value, entry.create_revision)

@@ -105,6 +105,7 @@ class Stream:
         params: Fields,
         *,
         start: int = 0,
+        reached: int = 0,
         begins_anew: bool = False,
         has_history: bool = True,
         denied_ms: float = 60_000,
@@ -114,6 +115,8 @@ class Stream:
         self._params = params
         #: The first revision that has not been delivered, or 0 to start at the current revision.
         self.next = start
+        #: The highest revision that the cluster has reported. `start` may be in the future.
+        self._reached = reached
         self._begins_anew = begins_anew
         self.has_history = has_history
         #: How long to keep retrying with new tokens after a token is rejected.
@@ -174,6 +177,7 @@ class Stream:
         if revision < self.next and not self._begins_anew:
             return  # The event was already delivered.
         self.next = revision + 1 if self.has_history else 0
+        self._reached = max(self._reached, revision)
         self._unread += 1
         self._unread_bytes += size_of(event)
         self.on_item(event)
@@ -215,6 +219,11 @@ class Stream:
         self._denied_at = FOREVER
         self._warn_at = None
         revision = int((ok or {}).get("revision") or 0)
+        # A lagging member confirms an outdated revision only if it has already applied `from`.
+        if revision < self._reached and revision < self.next:
+            self._broken(history_gone("the cluster has returned to an earlier revision"))
+            return
+        self._reached = max(self._reached, revision)
         # Record the starting revision now, so that a reconnect before the first event misses
         # nothing.
         if self.next == 0 and not self._begins_anew:
@@ -226,7 +235,7 @@ class Stream:
         self._pause()
         code = "" if error is None else error.code
         if code == "HISTORY_GONE" and self._begins_anew:
-            self.next = 0
+            self.next = self._reached = 0
         elif code == "NOT_AUTHENTICATED" and self._may_be_exchanged():
             pass  # The rejection of the next request renews the token.
         elif error is not None and code not in TRANSIENT and code != "SLOW_READER":
