@@ -79,7 +79,7 @@ test("dateOf returns the date in the job's zone", async () => {
   await runOrThrow(command, { env: GO_BUILD });
 });
 
-/** Runs each fragment with a new client and context. The first fragment connects by itself. */
+/** Runs each fragment with a new client and context. The first fragment creates its own. */
 const asProgram = ([first, ...others]: readonly string[]): string => `package main
 
 import (

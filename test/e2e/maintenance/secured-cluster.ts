@@ -29,7 +29,7 @@ export interface Machine {
   readonly proxy: TcpProxy;
 }
 
-/** Credentials that replace those of the operator. */
+/** Credentials that replace the operator's. */
 export interface Caller {
   readonly authorization?: string;
   readonly cert?: string;
