@@ -63,7 +63,7 @@ export class BusyProgram {
   constructor(language: Language, build: Build, env: Record<string, string>, items: Items) {
     this.language = language;
     this.#items = items;
-    // The Java client has no watches, and only the TypeScript worker runs a job.
+    // The Java worker has no step for watches, and only the TypeScript worker runs a job.
     const steps = STEPS.filter(step => step !== "watch" || language !== "java");
     const firstKey = LANGUAGES.indexOf(language) * STEPS.length;
     this.loops = steps.map((step, at) => ({ step, key: firstKey + at, finished: 0 }));
