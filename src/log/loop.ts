@@ -13,6 +13,7 @@ import type { ApplyQueue } from "./apply-queue.js";
 import type { LogLimits } from "./options.js";
 import { PersistQueue } from "./persist-queue.js";
 import type { AppendOutcome, Leadership, LogHost } from "./port/index.js";
+import type { ReadOverlap } from "./read-overlap.js";
 import type { Reads } from "./reads.js";
 import type { Ticker } from "./ticker.js";
 
@@ -49,6 +50,7 @@ export interface LoopParts {
   readonly storage: Storage;
   readonly applyQueue: ApplyQueue;
   readonly reads: Reads;
+  readonly overlap: ReadOverlap;
   readonly ticker: Ticker;
   readonly host: LogHost;
   readonly endOfTurn: EndOfTurn;
@@ -146,6 +148,7 @@ export class Loop {
   stop(): void {
     this.#stopped = true;
     this.#parts.ticker.stop();
+    this.#parts.overlap.stop();
   }
 
   step(message: Message): void {
@@ -274,10 +277,11 @@ export class Loop {
 
   /** Processes raft's output. Schedules another pass if there is too much output for this pass. */
   #carryOut(): void {
-    const { raft, reads, applyQueue, events, limits } = this.#parts;
+    const { raft, reads, overlap, applyQueue, events, limits } = this.#parts;
     this.#reportApplied();
     this.#unload();
     reads.request(raft, this.leadership().serving);
+    overlap.pace();
     let entriesLeft = limits.sliceEntries;
     for (let round = 0; round < READYS_PER_PASS && !this.#stopped; round++) {
       if (!raft.hasReady && !applyQueue.ready) return;

@@ -37,6 +37,7 @@ import type {
   SnapshotSink,
   TransferOutcome,
 } from "./port/index.js";
+import { ReadOverlap } from "./read-overlap.js";
 import { Reads } from "./reads.js";
 import { readSnapshot } from "./snapshot-reading.js";
 import { LogSnapshots } from "./snapshots.js";
@@ -264,6 +265,7 @@ export class RunningLog {
       storage: this.#opened.storage,
       applyQueue: this.#applyQueue,
       reads: this.#reads,
+      overlap: new ReadOverlap(clock, this.#raft, () => this.#loop.wake()),
       ticker,
       host: this.#host,
       endOfTurn,

@@ -47,7 +47,7 @@ const HELP: Readonly<Record<string, string>> = {
   proposals_pending: "Writes in flight.",
   proposals_settled_total: "Writes that have received a response.",
   proposals_unknown_total: "Writes answered with OUTCOME_UNKNOWN.",
-  read_rounds_total: "Heartbeat rounds that confirmed linearizable reads.",
+  read_rounds_total: "Requests for a quorum's confirmation of linearizable reads.",
   reads_total: "Reads served.",
   revision: "The revision of the key-value store on this node.",
   snapshot_bytes_total: "Bytes of snapshots that this node has written.",

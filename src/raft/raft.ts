@@ -21,7 +21,7 @@ import { encodeConfiguration } from "./message/configuration.js";
 import { type Configuration, ENTRY_KIND, type Entry } from "./message/entry.js";
 import type { Message } from "./message/message.js";
 import { checkOptions } from "./options.js";
-import { onRead, onReadReply } from "./reads/read-requests.js";
+import { mayOverlap, onRead, onReadReply, sendReads } from "./reads/read-requests.js";
 import type { Fetch, Leadership, Ready } from "./ready.js";
 import { type Conflict, contradicts } from "./replication/conflict.js";
 import { onAppend, onSnapshot } from "./replication/follow.js";
@@ -288,6 +288,19 @@ export class Raft {
     const { core } = this;
     if (core.isLeader) core.rounds.add({ kind: "confirmation", context, from: core.id });
     else core.confirmations.push(core.unconfirmed(context));
+  }
+
+  /** True if {@link overlapReads} would send something. */
+  get mayOverlapReads(): boolean {
+    return mayOverlap(this.core);
+  }
+
+  /**
+   * Sends the reads and confirmations that are waiting for the answer to an earlier round or batch.
+   * The caller decides how often another message is worth the shorter wait. Any timing is safe.
+   */
+  overlapReads(): void {
+    if (mayOverlap(this.core)) sendReads(this.core);
   }
 
   /**

@@ -1,8 +1,7 @@
 /** Creates a Ready from everything that has accumulated, at the end of an event-loop iteration. */
 import type { Core } from "./core.js";
-import { requestReadIndex } from "./election/timers.js";
 import { leaveJoint, mayLeaveJoint, mustStepDown, stepDown } from "./membership/leaving.js";
-import { startRound } from "./reads/read-requests.js";
+import { hasReadsToSend, sendReads } from "./reads/read-requests.js";
 import type { Leadership, Ready } from "./ready.js";
 import { accepts } from "./replication/follow.js";
 import { hasToSend, sendToFollowers } from "./replication/send.js";
@@ -28,20 +27,14 @@ export function isReady(core: Core, reported: Leadership): boolean {
 }
 
 function wantsToSpeak(core: Core): boolean {
-  if (!core.isLeader) return core.forwarding.hasNext;
-  const { rounds } = core;
-  return (
-    (!rounds.hasOpen && rounds.hasWaiting(core.hasCommittedInTerm)) ||
-    hasToSend(core) ||
-    mayLeaveJoint(core) ||
-    mustStepDown(core)
-  );
+  if (hasReadsToSend(core)) return true;
+  return core.isLeader && (hasToSend(core) || mayLeaveJoint(core) || mustStepDown(core));
 }
 
 export function takeReady(core: Core, reported: Leadership): Ready {
   if (core.isLeader) {
     leaveJoint(core);
-    startRound(core);
+    if (hasReadsToSend(core)) sendReads(core);
     sendToFollowers(core);
     stepDown(core);
   } else {
@@ -109,6 +102,5 @@ function speakToLeader(core: Core): void {
     return;
   }
   if (acknowledge !== null) core.deferred.push(accepts(core, leader, acknowledge));
-  const batch = core.forwarding.next();
-  if (batch !== null) requestReadIndex(core, leader, batch);
+  if (hasReadsToSend(core)) sendReads(core);
 }

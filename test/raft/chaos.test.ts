@@ -8,6 +8,7 @@ const only = process.env.SEED;
 const STEPS = 2000;
 const REACHED = ["election", "tail cut", "snapshot installed", "read confirmed", "crash"];
 const LAZY = "read confirmed in a lazy schedule";
+const OVERLAPS = ["overlapping round", "overlapping batch"];
 const RARE = ["joint change", "simple change", "leader removes itself", "configuration applied"];
 
 test("Raft's promises hold under loss, disorder, crashes and lost writes", () => {
@@ -26,6 +27,6 @@ test("Raft's promises hold under loss, disorder, crashes and lost writes", () =>
   if (only !== undefined) return;
   // The schedules prove something only if they reach the rare paths.
   for (const what of REACHED) expect(seen.get(what) ?? 0, what).toBeGreaterThan(seeds / 8);
-  for (const what of [...RARE, LAZY])
+  for (const what of [...RARE, ...OVERLAPS, LAZY])
     expect(seen.get(what) ?? 0, what).toBeGreaterThan(seeds / 100);
 }, 300_000);

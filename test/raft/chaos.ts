@@ -286,6 +286,10 @@ export class Chaos {
     this.contexts += 1;
     this.reads.set(this.contexts, { node: node.id, known: this.committed.length });
     node.raft.readIndex(this.contexts);
+    if (this.contexts % 3 > 0 && node.raft.mayOverlapReads) {
+      node.raft.overlapReads();
+      this.saw(node.raft.role === "leader" ? "overlapping round" : "overlapping batch");
+    }
   }
 
   private answeredRead(node: TestNode, context: number, confirmed: boolean, index: number): void {

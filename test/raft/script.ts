@@ -16,6 +16,7 @@
  *   unreachable 1 2      node 1 is notified that it has no link to 2
  *   crash 1 [n]          node 1 crashes; its n oldest pending writes are durable; `restart 1`
  *   read 1 7 8, confirm 1 7 (several in one turn), transfer 1 2, compact 1 5, snapshot 1
+ *   overlap 1            node 1 sends its waiting reads although earlier ones are unanswered
  *   change 1 add=4,5 promote=4 demote=2 remove=3   node 1 begins a membership change
  *   join 4 by 1          node 4 starts empty, with the configuration that node 1 has now
  *   members 1            the configuration in force at node 1
@@ -110,6 +111,7 @@ export class Script {
       this.on(who, node => {
         for (const context of contexts) node.raft.readIndex(+context);
       }),
+    overlap: ([who]) => this.on(who, node => node.raft.overlapReads()),
     confirm: ([who, ...contexts]) =>
       this.on(who, node => {
         for (const context of contexts) node.raft.confirmLeadership(+context);

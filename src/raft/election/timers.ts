@@ -1,7 +1,6 @@
 /** Handles clock ticks for each role, and a follower's loss of its connection to the leader. */
-import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
-import { settleRounds } from "../reads/read-requests.js";
+import { requestReadIndex, settleRounds } from "../reads/read-requests.js";
 import { broadcastHeartbeat } from "../replication/heartbeat.js";
 import { startPreVote } from "./campaign.js";
 
@@ -69,10 +68,6 @@ function tickForwarding(core: Core): void {
   else if (batch !== null && core.leader !== null) requestReadIndex(core, core.leader, batch);
 }
 
-export function requestReadIndex(core: Core, leader: NodeId, batch: number): void {
-  core.outbox.push({ type: "read", from: core.id, to: leader, term: core.term, batch });
-}
-
 function tickLeader(core: Core): void {
   for (const progress of core.tracker.list) progress.silentTicks += 1;
   if (core.electionElapsed >= core.options.electionTicksMin) {
@@ -89,7 +84,7 @@ function tickLeader(core: Core): void {
   core.heartbeatElapsed += 1;
   if (core.heartbeatElapsed >= core.options.heartbeatTicks) {
     core.heartbeatElapsed = 0;
-    if (core.rounds.hasWaiting(core.hasCommittedInTerm)) {
+    if (core.rounds.mayBegin(core.hasCommittedInTerm)) {
       core.rounds.begin(core.hasCommittedInTerm, core.log.committed);
     }
     broadcastHeartbeat(core);

@@ -1,16 +1,35 @@
 /** Collects reads and confirmations of leadership, attaches them to rounds, and answers them. */
+import type { NodeId } from "../../base/ids.js";
 import type { Core } from "../core.js";
 import type { Read, ReadReply } from "../message/message.js";
 import { reachedByQuorum } from "../quorum/quorum.js";
-import { broadcastHeartbeat } from "../replication/heartbeat.js";
+import { broadcastHeartbeat, sendHeartbeat } from "../replication/heartbeat.js";
 
-/** Begins a read round if any request is waiting. Called at the end of an event-loop iteration. */
-export function startRound(core: Core): void {
-  const { rounds } = core;
-  if (rounds.hasOpen || !rounds.hasWaiting(core.hasCommittedInTerm)) return;
-  rounds.begin(core.hasCommittedInTerm, core.log.committed);
-  broadcastHeartbeat(core);
-  settleRounds(core);
+/** True if requests are waiting, and no unanswered round or batch holds them back. */
+export function hasReadsToSend(core: Core): boolean {
+  if (!core.isLeader) return core.forwarding.hasNext;
+  return !core.rounds.hasOpen && core.rounds.mayBegin(core.hasCommittedInTerm);
+}
+
+/** True if requests are waiting behind an unanswered round or batch, and another one may begin. */
+export function mayOverlap(core: Core): boolean {
+  if (!core.isLeader) return core.forwarding.mayOverlap;
+  return core.rounds.hasOpen && core.rounds.mayBegin(core.hasCommittedInTerm);
+}
+
+/** Begins a round on the leader, or forwards a batch on a follower, with all waiting requests. */
+export function sendReads(core: Core): void {
+  if (core.isLeader) {
+    core.rounds.begin(core.hasCommittedInTerm, core.log.committed);
+    broadcastHeartbeat(core);
+    settleRounds(core);
+  } else if (core.leader !== null) {
+    requestReadIndex(core, core.leader, core.forwarding.begin());
+  }
+}
+
+export function requestReadIndex(core: Core, leader: NodeId, batch: number): void {
+  core.outbox.push({ type: "read", from: core.id, to: leader, term: core.term, batch });
 }
 
 export function settleRounds(core: Core): void {
@@ -32,14 +51,23 @@ export function settleRounds(core: Core): void {
 }
 
 /**
- * Handles a follower's request for a read index. One request covers all of the follower's pending
- * reads.
+ * Handles a follower's request for a read index. The request's term must equal this node's term.
+ * The request then proves that the follower was in this term after its reads arrived. The request
+ * may be arbitrarily old, so it must never count towards a round, which confirms other reads.
+ * docs/internals/raft.md has the argument, under "Reads on a follower".
  */
-export function onRead(core: Core, message: Read): void {
-  if (core.isLeader) {
-    core.rounds.add({ kind: "forwarded", context: message.batch, from: message.from });
+export function onRead(core: Core, { from, batch }: Read): void {
+  if (!core.isLeader) {
+    core.replyRead(from, batch, null);
+  } else if (core.hasCommittedInTerm && core.holdsFor(id => id === core.id || id === from)) {
+    // The follower must learn that the read index is committed. A commit notice would wait behind
+    // the entries in flight, whereas a heartbeat overtakes them.
+    const progress = core.tracker.find(from);
+    if (progress !== undefined && progress.match < core.log.lastIndex)
+      sendHeartbeat(core, progress);
+    core.replyRead(from, batch, core.log.committed);
   } else {
-    core.replyRead(message.from, message.batch, null);
+    core.rounds.add({ kind: "forwarded", context: batch, from });
   }
 }
 

@@ -1,12 +1,15 @@
 /**
  * The leader's read rounds (thesis section 6.4). A request joins the next round that begins. The
  * request is answered when a quorum has replied to the heartbeat of that round or of a later round.
- * Requests that arrive while a round is open wait for the next round.
+ * Requests that arrive while a round is open wait for the next round, which may overlap it.
  *
- * If requests are waiting, each regular heartbeat begins a new round, even while an earlier round
- * is open. A lost message therefore delays requests only until the next heartbeat.
+ * Each regular heartbeat carries the newest round. A lost message therefore delays requests only
+ * until the next heartbeat.
  */
 import type { LogIndex, NodeId } from "../../base/ids.js";
+
+/** The limit on a leader's unanswered rounds, and on a follower's unanswered batches. */
+export const MAX_OPEN = 32;
 
 export type ReadRequestKind = "read" | "confirmation" | "forwarded";
 
@@ -64,8 +67,9 @@ export class ReadRounds {
     return this.open.length > 0;
   }
 
-  /** True if a waiting request could join a round that began now. */
-  hasWaiting(readsAllowed: boolean): boolean {
+  /** True if there is room for another round, and a waiting request could join it. */
+  mayBegin(readsAllowed: boolean): boolean {
+    if (this.open.length >= MAX_OPEN) return false;
     return this.confirmations.length > 0 || (readsAllowed && this.reads.length > 0);
   }
 

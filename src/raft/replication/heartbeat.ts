@@ -3,28 +3,31 @@
  */
 import type { Core } from "../core.js";
 import type { Commit, Heartbeat } from "../message/message.js";
+import type { Progress } from "../progress/progress.js";
 
 export function broadcastHeartbeat(core: Core): void {
-  const { committed } = core.log;
-  const commitTerm = core.log.termAt(committed) ?? core.log.baseTerm;
   for (const progress of core.tracker.list) {
-    if (progress.id === core.id) continue;
-    core.outbox.push({
-      type: "heartbeat",
-      from: core.id,
-      to: progress.id,
-      term: core.term,
-      commit: committed,
-      commitTerm,
-      round: core.rounds.newest,
-      held: progress.match,
-    });
-    // A heartbeat can overtake entries (src/peer/link.ts), and a follower ignores a commit index
-    // whose entry it lacks. Record the commit index as sent only if the follower has acknowledged
-    // that entry. Otherwise the commit index is sent again after the entries.
-    if (progress.state === "replicate" && committed <= progress.match) {
-      progress.sentCommit = committed;
-    }
+    if (progress.id !== core.id) sendHeartbeat(core, progress);
+  }
+}
+
+export function sendHeartbeat(core: Core, progress: Progress): void {
+  const { committed } = core.log;
+  core.outbox.push({
+    type: "heartbeat",
+    from: core.id,
+    to: progress.id,
+    term: core.term,
+    commit: committed,
+    commitTerm: core.log.termAt(committed) ?? core.log.baseTerm,
+    round: core.rounds.newest,
+    held: progress.match,
+  });
+  // A heartbeat can overtake entries (src/peer/link.ts), and a follower ignores a commit index
+  // whose entry it lacks. Record the commit index as sent only if the follower has acknowledged
+  // that entry. Otherwise the commit index is sent again after the entries.
+  if (progress.state === "replicate" && committed <= progress.match) {
+    progress.sentCommit = committed;
   }
 }
 
