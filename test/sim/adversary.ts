@@ -17,6 +17,7 @@ import {
   LonelyCopy,
   SilentLeader,
   StallingLeader,
+  StallingPair,
 } from "./scenarios.js";
 import { SlowReplay } from "./slow-replay.js";
 import { Trap } from "./trap.js";
@@ -33,6 +34,7 @@ function instead(cluster: SimCluster, drawn: Plan | null): Plan | null {
   if (drawn === "stallingLeader" && randomStream(seed, "adversary/replay").below(2) === 0)
     return "slowReplay";
   const isOther = randomStream(seed, "adversary/instead").below(2) === 0;
+  if (drawn === "stallingLeader" && isOther) return "stallingPair";
   return drawn === "doubleVote" && isOther ? "hastyCandidate" : drawn;
 }
 
@@ -65,6 +67,7 @@ export class Adversary {
     else if (this.plan === "doubleVote") new DoubleVote(...told).begin();
     else if (this.plan === "lonelyCopy") new LonelyCopy(...told).begin();
     else if (this.plan === "stallingLeader") new StallingLeader(...told).begin();
+    else if (this.plan === "stallingPair") new StallingPair(...told).begin();
     else if (this.plan === "silentLeader") new SilentLeader(...told).begin();
     else if (this.plan === "lonelyChange") new IsolatedChange(...told).begin();
     else if (this.plan === "lonelyFarewell") new IsolatedRemoval(...told).begin();

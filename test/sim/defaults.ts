@@ -130,6 +130,7 @@ export const PLANS = [
   "hastyCandidate",
   "slowReplay",
   "pausedFailover",
+  "stallingPair",
 ] as const;
 export type Plan = (typeof PLANS)[number];
 

@@ -280,7 +280,7 @@ export class StallingLeader extends Scenario {
   protected override tell(leader: SimNode): void {
     const { process } = leader;
     const endMs = this.cluster.nowMs + 2_500 + this.random.below(3_000);
-    this.isolate(leader);
+    this.cutOff(leader);
     const stall = (): void => {
       if (this.cluster.nowMs >= endMs || !process.isAlive) {
         this.anew();
@@ -293,6 +293,24 @@ export class StallingLeader extends Scenario {
       });
     };
     stall();
+  }
+
+  protected cutOff(leader: SimNode): void {
+    this.isolate(leader);
+  }
+}
+
+/**
+ * A stalling leader that keeps its newest follower, which goes on forwarding reads. If that follower
+ * is a learner, or one of more than three voters, the other nodes elect a leader without the pair.
+ */
+export class StallingPair extends StallingLeader {
+  protected override cutOff(leader: SimNode): void {
+    const follower = this.cluster.members.findLast(node => node !== leader && node.isUp);
+    const pair = follower === undefined ? [leader] : [leader, follower];
+    const others = this.others(...pair).map(({ name }) => name);
+    this.cluster.note(`isolate ${pair.map(({ name }) => name).join(" with ")}`);
+    for (const { name } of pair) this.cluster.network.isolate(name, others);
   }
 }
 

@@ -3,6 +3,8 @@ import { type Bug, scenario } from "./bug.js";
 
 const REGISTERS: readonly string[] = [...Array(6).fill("register"), "appender"];
 
+const STALE = /was read (at|as) /;
+
 export const RAFT: readonly Bug[] = [
   {
     name: "acknowledged before it is synced",
@@ -86,6 +88,42 @@ export const RAFT: readonly Bug[] = [
     withinSeeds: 40,
     why: "a new leader's commit index may lag behind what the old one acknowledged",
     overrides: { plan: "leaderHunt", calm: false, operator: false, workloads: REGISTERS },
+  },
+  {
+    name: "forwarded read answered before a commit of the own term",
+    file: "dist/raft/reads/read-requests.js",
+    find: "core.hasCommittedInTerm && core.holdsFor(",
+    replace: "core.holdsFor(",
+    withinSeeds: 40,
+    why: "a follower reads at a new leader's commit index, which may lag behind the old leader's",
+    by: STALE,
+    overrides: { plan: "leaderHunt", calm: false, operator: false, workloads: REGISTERS },
+  },
+  {
+    name: "forwarded read answered without a quorum",
+    file: "dist/raft/reads/read-requests.js",
+    find: "core.holdsFor(id => id === core.id || id === from)",
+    replace: "true",
+    withinSeeds: 40,
+    why: "a deposed leader confirms the reads of a learner, or of one voter among five",
+    by: STALE,
+    overrides: { ...scenario("stallingPair"), operator: true, workloads: REGISTERS },
+  },
+  {
+    name: "forwarded read confirmed by the reply to an earlier batch",
+    file: "dist/raft/reads/forwarding.js",
+    find: "this.open.splice(0, count)",
+    replace: "this.open.splice(0, count > 0 ? Infinity : 0)",
+    withinSeeds: 10,
+    why: "the earlier batch's index misses what was committed before the later reads arrived",
+    by: STALE,
+    overrides: {
+      calm: true,
+      operator: false,
+      // A read must reach its follower faster than an earlier reply does.
+      settings: { delayMs: [0, 60] },
+      workloads: Array(24).fill("register"),
+    },
   },
   {
     name: "an older term's entry commits by counting",
