@@ -81,7 +81,7 @@ import { Fingerprints } from "./snapshots/fingerprints.js";
 import { HeldCopies } from "./snapshots/held-copies.js";
 import { SnapshotPace } from "./snapshots/pace.js";
 import { Snapshots } from "./snapshots/snapshots.js";
-import { FlushScheduler } from "./turns/flush-scheduler.js";
+import { delayedFlush, FlushScheduler } from "./turns/flush-scheduler.js";
 import { type TurnParts, Turns } from "./turns/turns.js";
 
 /** The parts of a replica. Operations and calls use only the core. */
@@ -158,6 +158,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     clusterTimeMs: () => clusterTime.stampMs(),
     wallMs: () => wall.nowMs(),
     format: () => formats.next,
+    flushAfter: delayedFlush(time, scheduler),
   };
   const breaks = new UnappliedBreaks(clusterTime);
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits, breaks);

@@ -1,14 +1,16 @@
 /**
  * Group commit: when an entry waits for more commands, and that it never waits without a reason.
  */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { logIndex, term } from "../../../src/base/ids.js";
 import type { AppendOutcome } from "../../../src/log/port/index.js";
 import { UnappliedBreaks } from "../../../src/replica/features/leases/unapplied-breaks.js";
 import { REPLICA_LIMITS } from "../../../src/replica/kernel/limits.js";
 import { EntryBatcher } from "../../../src/replica/kernel/proposals/entry-batcher.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
+import { type DecodedEntry, decodeEntry } from "../../../src/state/command/entry.js";
 import { ENTRY_FORMAT, EntryBuilder } from "../../../src/state/index.js";
+import { Cluster } from "../cluster.js";
 
 const TERM = term(1);
 const COMMAND = new Uint8Array(8);
@@ -16,8 +18,10 @@ const COMMAND = new Uint8Array(8);
 class CountingLog {
   entries = 0;
   refuse = false;
-  append(): AppendOutcome {
+  last: DecodedEntry | null = null;
+  append(payload: Uint8Array): AppendOutcome {
     if (this.refuse) return { ok: false, refusal: "not-leader" };
+    this.last = decodeEntry(nodeBytes, payload);
     this.entries += 1;
     return { ok: true, index: logIndex(this.entries), term: TERM };
   }
@@ -26,7 +30,12 @@ class CountingLog {
 function world() {
   const log = new CountingLog();
   const told: number[] = [];
-  const clock = { clusterTimeMs: () => 0, wallMs: () => 0, format: () => ENTRY_FORMAT };
+  const now = { clusterMs: 100, wallMs: 5_000 };
+  const clock = {
+    clusterTimeMs: () => now.clusterMs,
+    wallMs: () => now.wallMs,
+    format: () => ENTRY_FORMAT,
+  };
   const breaks = new UnappliedBreaks({ stopAt: () => {} });
   const batcher = new EntryBatcher(log, new EntryBuilder(nodeBytes), clock, REPLICA_LIMITS, breaks);
   const contributor = { appended: (count: number) => void told.push(count) };
@@ -34,7 +43,7 @@ function world() {
     for (let n = 0; n < commands; n += 1) batcher.add(TERM, command, contributor);
     batcher.flush();
   };
-  return { log, told, batcher, turn };
+  return { log, told, batcher, turn, now };
 }
 
 test("a new format does not let a later command overtake a rejected command", () => {
@@ -90,6 +99,51 @@ describe("group commit: an entry", () => {
     batcher.committed(logIndex(1));
     batcher.flushHeld();
     expect(log.entries).toBe(2);
+  });
+
+  test("waits until 4 ms after the previous entry, or until the clock steps back", () => {
+    const { log, turn, now } = world();
+    turn(10);
+    now.wallMs += 3;
+    turn(1);
+    expect(log.entries).toBe(1);
+    now.wallMs += 1;
+    turn(1);
+    expect(log.entries).toBe(2);
+    now.wallMs -= 1_000;
+    turn(1);
+    expect(log.entries).toBe(3);
+  });
+
+  test("is appended in time although nothing else happens on the leader", () => {
+    const s = new Cluster(3);
+    s.loop.advance(1_000);
+    s.logs.autoCommit = false;
+    const appended = vi.spyOn(EntryBuilder.prototype, "finish");
+    onTestFinished(() => appended.mockRestore());
+    for (let round = 1; round <= 5; round++) {
+      for (const count of [round === 1 ? 50 : 1, 1]) {
+        for (let i = 0; i < count; i++) s.client(1).call("kv.put", { key: "a", value: "" });
+        s.loop.advance(1);
+      }
+      expect(appended).toHaveBeenCalledTimes(2 * round - 1);
+      s.loop.advance(3);
+      expect(appended).toHaveBeenCalledTimes(2 * round);
+      s.loop.advance(6);
+    }
+  });
+
+  // Deadlines count from these times, so they must not precede a command's arrival.
+  test.each([
+    { clusterMs: 102, wallMs: 5_000 },
+    { clusterMs: 100, wallMs: 5_002 },
+  ])("that was held back gets the times of its append: %o", later => {
+    const { log, turn, now } = world();
+    turn(10);
+    turn(1);
+    Object.assign(now, later);
+    turn(9);
+    expect(log.last).toMatchObject({ clusterTimeMs: later.clusterMs, wallTimeMs: later.wallMs });
   });
 
   test("of an iteration that has not ended yet is not split by a commit", () => {

@@ -8,8 +8,8 @@
  * Each entry costs every node a write, a sync and several system calls, however many commands the
  * entry contains. Under load, an entry is therefore held back to collect more commands. The entry
  * is appended once it contains at least as many commands as the uncommitted entries do, or at the
- * latest when those entries commit or after `MAX_HELD_MS`. A lone client that sends one command at
- * a time is never delayed. See docs/internals/adr/0002-group-commit.md.
+ * latest when those entries commit or `MAX_HELD_MS` after the previous entry. A lone client that
+ * sends one command at a time is never delayed. See docs/internals/adr/0002-group-commit.md.
  *
  * In this file, a break is any command that can impose a deadline on a holder (`imposesDeadline`).
  */
@@ -39,6 +39,8 @@ export interface EntryClock {
   wallMs(): number;
   /** The format of the next entry. */
   format(): number;
+  /** Causes a flush after at most `delayMs`. Without it, a held entry waits for other activity. */
+  flushAfter?(delayMs: number): void;
 }
 
 /** An appended entry that is not committed yet. */
@@ -58,10 +60,10 @@ const FULL_BYTES = 512 * 1024;
  */
 const SMALL_COMMAND_BYTES = 4 * 1024;
 /**
- * An entry's commands take effect at the time when the entry is appended. If the entry waited for
- * a stalled commit, a release or an acknowledgement that arrived in time could miss its deadline.
+ * Entries at this interval cost little, so a longer wait would save nothing. Between distant nodes,
+ * waiting for the commit would add up to a round trip to each write.
  */
-const MAX_HELD_MS = 100;
+const MAX_HELD_MS = 4;
 
 export class EntryBatcher {
   readonly #log: Pick<ReplicatedLog, "append">;
@@ -81,6 +83,8 @@ export class EntryBatcher {
   /** The cluster time and the wall time at which the current entry was started. */
   #stampMs = 0;
   #wallMs = 0;
+  /** The wall time of the last append. */
+  #appendedMs = 0;
   /** Null unless the current entry contains a break. */
   #breakEntry: BreakEntry | null = null;
   entriesAppended = 0;
@@ -128,8 +132,10 @@ export class EntryBatcher {
    * back, and starts accepting commands again.
    */
   flush(): void {
-    this.#held = this.#waitsForCompany();
-    if (this.#term !== null && !this.#held) this.#append();
+    const waitMs = this.#waitMs();
+    this.#held = waitMs > 0;
+    if (this.#held) this.#clock.flushAfter?.(waitMs);
+    else if (this.#term !== null) this.#append();
     this.#refusal = null;
   }
 
@@ -189,14 +195,12 @@ export class EntryBatcher {
     return isAppended;
   }
 
-  #waitsForCompany(): boolean {
-    return (
-      this.#commands > 0 &&
-      this.#commands < this.#commandsUnderWay &&
-      this.#breakEntry === null &&
-      // Cluster time can stop. The wall clock can step back, which also ends the wait.
-      Math.abs(this.#clock.wallMs() - this.#wallMs) < MAX_HELD_MS
-    );
+  /** Returns how long the current entry may still wait for more commands. */
+  #waitMs(): number {
+    const isSmaller = this.#commands > 0 && this.#commands < this.#commandsUnderWay;
+    if (!isSmaller || this.#breakEntry !== null) return 0;
+    // Cluster time can stop. The wall clock can step back, which also ends the wait.
+    return MAX_HELD_MS - Math.abs(this.#clock.wallMs() - this.#appendedMs);
   }
 
   /** Appends the current entry immediately, without waiting for the end of the iteration. */
@@ -242,6 +246,7 @@ export class EntryBatcher {
     const outcome = this.#log.append(this.#builder.finish(), term);
     const refusal = outcome.ok ? null : outcome.refusal;
     if (outcome.ok) {
+      this.#appendedMs = this.#clock.wallMs();
       this.entriesAppended++;
       this.commandsAppended += this.#commands;
       const commands = isSmall ? this.#commands : 0;
