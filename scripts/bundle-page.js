@@ -69,6 +69,20 @@ const withoutUnusedClasses = {
       : null,
 };
 
+/**
+ * Empties the private methods of `LeaseKeepAlive`, which all work on leases. The web UI has no
+ * leases, but the client calls the public methods anyway.
+ * @type {import("vite").Plugin}
+ */
+const withoutRenewals = {
+  name: "without-renewals",
+  enforce: "pre",
+  transform: (code, id) =>
+    id.endsWith("/core/session/keepalive.ts")
+      ? code.replace(/^( {2}#\w+)\(.*?^ {2}\}$/gms, "$1() {}")
+      : null,
+};
+
 /** The web UI neither pushes nor claims items, has no leases, and does not turn discovery on. */
 const STUBS = [
   { path: "/core/queue/json-codec.ts", name: "jsonCodec" },
@@ -105,7 +119,7 @@ export async function makePage(root) {
     root,
     configFile: false,
     logLevel: "warn",
-    plugins: [withoutErrorTexts, withoutUnusedClasses, withStubs],
+    plugins: [withoutErrorTexts, withoutUnusedClasses, withoutRenewals, withStubs],
     resolve: {
       conditions: ["holdfast-source", "module", "browser", "production"],
       alias: [
