@@ -50,6 +50,21 @@ test("the frames show where the error and its root cause were thrown", () => {
   );
 });
 
+test("an object without a message shows its simple fields, but not in the summary", () => {
+  const response = {
+    status: 429,
+    error: { reason: "quota\n exceeded", inner: { deep: 1 } },
+    request: { authorization: "Bearer SECRET" },
+  };
+  const fields = "status: 429\nerror.reason: quota exceeded\n";
+  expect(errorDetails(response)).toBe(`Object${STACK_MARKER}${fields}`);
+  expect(errorDetails(new Error("sync", { cause: response }))).toContain(
+    `\ncaused by Object\n${fields}`,
+  );
+  expect(errorDetails({ message: "no", status: 429 })).toBe(`no${STACK_MARKER}`);
+  expect(errorDetails(Array(500).fill("x".repeat(300))).length).toBeLessThanOrEqual(1_024);
+});
+
 test("a long message keeps its end, and the frames of the installed client are left out", () => {
   const error = new Error(`Invalid query: ${"x".repeat(900)} Unique constraint failed`);
   error.stack =

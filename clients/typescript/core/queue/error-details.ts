@@ -64,7 +64,7 @@ function summaryOf(chain: readonly Thrown[]): string {
     const earlier = texts.join("");
     const mayBeCut = error === chain.at(-1) && sizeOf(earlier + CAUSED_BY + title) > SUMMARY_BYTES;
     const parts = [title, earlier.includes(message) && !mayBeCut ? "" : message].filter(Boolean);
-    // The fields of a plain object stay out, because the summary reaches notifications.
+    // The fields of a plain object follow the marker, because the summary reaches notifications.
     const text = parts.join(": ") || message || "Object";
     texts.push(texts.length === 0 ? text : CAUSED_BY + text);
   }
@@ -75,13 +75,33 @@ function summaryOf(chain: readonly Thrown[]): string {
   }, "");
 }
 
-/** Returns the first frames that fit into `bytes`, each followed by a line feed. */
-function framesOf({ stack, message }: Thrown, bytes: number): string {
+/**
+ * Lists the simple fields of an object, and of its member `error`, where many HTTP APIs put the
+ * reason. Other members stay out, because they may be whole requests with their credentials.
+ */
+function fieldsOf(object: object, prefix = ""): string[] {
+  return Object.entries(object).flatMap(([name, value]: [string, unknown]) => {
+    if (name === "error" && prefix === "" && typeof value === "object" && value !== null)
+      return fieldsOf(value, "error.");
+    const isSimple = ["string", "number", "bigint", "boolean"].includes(typeof value);
+    return isSimple && value !== "" ? `${prefix}${name}: ${value}`.replace(/\s+/g, " ") : [];
+  });
+}
+
+/** An object without a message and a stack is described by its fields instead of frames. */
+function linesOf(error: Thrown): string[] {
+  const [stack, message] = [textIn(error.stack), textIn(error.message)];
+  if (stack === "" && message === "") return fieldsOf(error);
   // V8 starts the stack with the message, which may itself contain frames.
-  const rest = textIn(stack).replace(textIn(message), "").slice(0, MAX_STACK_LENGTH);
+  const rest = stack.replace(message, "").slice(0, MAX_STACK_LENGTH);
+  const frames = rest.match(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm) ?? [];
+  return frames.filter(frame => !OWN_FRAME.test(frame));
+}
+
+/** Returns the first frames that fit into `bytes`, each followed by a line feed. */
+function framesOf(error: Thrown, bytes: number): string {
   let frames = "";
-  for (const [frame] of rest.matchAll(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm)) {
-    if (OWN_FRAME.test(frame)) continue;
+  for (const frame of linesOf(error)) {
     const line = `${textWithin(frame, FRAME_BYTES)}\n`;
     if (sizeOf(frames + line) > bytes) break;
     frames += line;
@@ -95,7 +115,7 @@ export function errorDetails(error: unknown): string {
   const [outer = {}, root = {}] = [chain[0], chain.slice(1).at(-1)];
   const head = summaryOf(chain) + STACK_MARKER;
   const room = LIMITS.remarkBytes - sizeOf(head);
-  const title = `${textWithin(`caused by ${typeOf(root)}`, FRAME_BYTES)}\n`;
+  const title = `${textWithin(`caused by ${typeOf(root) || "Object"}`, FRAME_BYTES)}\n`;
   const ofRoot = framesOf(root, room / 2 - sizeOf(title));
   const tail = ofRoot && title + ofRoot;
   return `${head}${framesOf(outer, room - sizeOf(tail))}${tail}`;
