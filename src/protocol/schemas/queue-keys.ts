@@ -4,7 +4,7 @@
  */
 
 import * as Type from "typebox";
-import { Consistency, flag, QueueName, record, text } from "./fields.js";
+import { Consistency, count, flag, QueueName, record, text } from "./fields.js";
 import { ItemId } from "./queue.js";
 import { ListedItem } from "./queue-admin.js";
 import { findItemRule } from "./rules.js";
@@ -17,7 +17,12 @@ export const QueueFindParams = record({
   id: Type.Optional(ItemId),
   consistency: Type.Optional(Consistency),
 });
-export const QueueFindResult = record({ item: Type.Optional(ListedItem) });
+export const QueueFindResult = record({
+  item: Type.Optional(ListedItem),
+  supersededId: Type.Optional(
+    count("The ID of the running item for which `item` waits as its successor.", 1),
+  ),
+});
 
 export const QueueCancelParams = record({
   ...keyed,

@@ -67,9 +67,13 @@ export const find = reading<"queue.find">(({ core }, { name, id = 0, dedupeKey }
   const { state } = core.machine;
   const item =
     dedupeKey === undefined ? itemById(state, name, id) : findItem(state, name, dedupeKey);
-  return item === undefined
-    ? {}
-    : { item: { ...itemViewer(core, name)(item), ...given({ dedupeKey }) } };
+  if (item === undefined) return {};
+  const key = state.workQueues.takenKey(state.workQueues.get(name), item.dedupeKey);
+  const { supersededId = 0 } = key?.id === item.id ? key : {};
+  return {
+    item: { ...itemViewer(core, name)(item), ...given({ dedupeKey }) },
+    ...(supersededId === 0 || supersededId === item.id ? {} : { supersededId }),
+  };
 });
 
 /** Adds the fields that depend on the item's queue. */

@@ -46,6 +46,23 @@ test("a listing shows a key only for its holder, and levels only with priorities
   expect(s.result(client.call("queue.find", keyed))).toEqual({});
 });
 
+test("only a successor is found with the ID of the run for which it waits", () => {
+  const s = new Cluster(3);
+  s.loop.advance(1_000);
+  const client = s.client();
+  const push = () =>
+    s.result(client.call("queue.push", { ...keyed, value: "", dedupeMode: "latest" }));
+  const awaited = (params: typeof keyed | { name: string; id: number }) =>
+    s.result(client.call("queue.find", params)).supersededId;
+  push();
+  const { id } = s.result(client.call("queue.claim", { name, ttlMs: 60_000 })).items[0]!;
+  expect(awaited(keyed)).toBeUndefined();
+  push();
+  expect([awaited(keyed), awaited({ name, id })]).toEqual([id, undefined]);
+  s.result(client.call("queue.cancel", keyed));
+  expect(awaited(keyed)).toBeUndefined();
+});
+
 test("a listing omits a key without a mode, so a copy of the listed item is no duplicate", () => {
   const s = new Cluster(3);
   s.loop.advance(1_000);
