@@ -252,6 +252,7 @@ test("a retry includes dead items from before tenants were on, and no other tena
   await open("?queue=retries&tenant=acme");
   await unlock("Retry all…");
   await shows("dialog", "Retry all dead items of tenant acme");
+  await shows("dialog", "This affects 3 items.");
   await press("Retry", "dialog");
   await shows(".toast", "Requeued 3 items.");
   expect(await hf.queue(name).inspect()).toMatchObject({ ready: 3, dead: 1 });
@@ -266,6 +267,8 @@ test("a returned item holds its tenant back until the item is retried", async ()
   await open("?queue=returns&tenant=acme");
   await shows(".tenants", "a returned item, 59 min left");
   await unlock("Retry all…");
+  await shows("dialog", "among 1 item.");
+  await page.evaluate('document.querySelector("dialog [type=checkbox]").click()');
   await press("Retry", "dialog");
   await hides(".tenants", "a returned item");
   expect(await tenantOf(name, "acme")).toMatchObject({ claimable: 2 });
@@ -279,6 +282,7 @@ test("a deletion covers all pages and states, and reports items that arrive late
   await claim(name, 5);
   await open("?queue=removal&tenant=acme");
   await unlock("Delete the tenant's items…");
+  await shows("dialog", "This affects at least 1,100 items.");
   // A producer pushes one item after the listing, just before the first deletion.
   const body = JSON.stringify({ name, value: "late", labels: { customer: "acme" } });
   await page.evaluate(`void (globalThis.onSend = frame => {

@@ -265,6 +265,7 @@ test("a backfill lists the missed times before it requests them, and can be canc
   expect(await pending()).toBe(count);
   await shows(".requests", `${count} requested times are waiting`);
   await press("Cancel requests…");
+  await page.until("the count", `/This affects [1-9]\\d* request/.test(${text("dialog")})`);
   await press("Cancel the requests", "dialog");
   await closed();
   expect(await pending()).toBe(0);

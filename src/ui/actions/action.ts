@@ -25,6 +25,11 @@ export interface Field {
 export interface Action {
   readonly title: string;
   readonly name: Text;
+  /**
+   * A sentence that says how much the action affects, which every bulk action needs. A function is
+   * called repeatedly while the dialog is open.
+   */
+  readonly extent?: string | (() => Promise<string>);
   /** The effects of the action, one sentence each. */
   readonly effects: readonly string[];
   /** The objects that the action affects, each with a remark. */

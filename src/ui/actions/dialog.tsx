@@ -3,7 +3,8 @@ import { useEffect, useState } from "preact/hooks";
 import { access } from "../access.js";
 import { messageOf } from "../connection.js";
 import { Modal } from "../modal.js";
-import { notify } from "../parts.js";
+import { notify, Shown } from "../parts.js";
+import { useRepeated } from "../slow-read.js";
 import { type Action, type Field, isUnlocked, proposed, setUnlocked } from "./action.js";
 
 const OWN_NAME = "holdfast-name";
@@ -45,7 +46,7 @@ const Unlock = () => (
 function Form({ action }: { readonly action: Action }) {
   const [failure, setFailure] = useState("");
   const [isBusy, setBusy] = useState(false);
-  const { reason, fields = [], items, back, isDangerous = false } = action;
+  const { extent, reason, fields = [], items, back, isDangerous = false } = action;
   const { user } = access.value;
   const submit = async (form: HTMLFormElement): Promise<void> => {
     const data = new FormData(form);
@@ -72,6 +73,7 @@ function Form({ action }: { readonly action: Action }) {
         void submit(event.currentTarget);
       }}
     >
+      {extent !== undefined && <Extent extent={extent} />}
       <ul>
         {action.effects.map(effect => (
           <li key={effect}>{effect}</li>
@@ -99,6 +101,16 @@ function Form({ action }: { readonly action: Action }) {
     </form>
   );
 }
+
+const Extent = ({ extent }: { readonly extent: NonNullable<Action["extent"]> }) => (
+  <Shown of={useRepeated(null, async () => (typeof extent === "string" ? extent : extent()))}>
+    {text => (
+      <p>
+        <strong>{text}</strong>
+      </p>
+    )}
+  </Shown>
+);
 
 const Items = ({ items }: { readonly items: NonNullable<Action["items"]> }) => (
   // biome-ignore lint/a11y/noNoninteractiveTabindex: not all browsers focus scrolling regions.

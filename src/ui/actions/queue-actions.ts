@@ -1,5 +1,5 @@
 /** Actions on work queues. */
-import type { WireResultOf } from "holdfast-protocol";
+import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { may } from "../access.js";
 import { codeOf, hf } from "../connection.js";
 import { asText, countText, shown, type Text } from "../words.js";
@@ -7,6 +7,8 @@ import type { Action, Field } from "./action.js";
 
 type Queue = WireResultOf<"queue.inspect">;
 type Item = WireResultOf<"queue.items">["items"][number];
+
+const PAGE = 500;
 
 export const mayConfigure = (name: Text): boolean => may(["configure"], name);
 /** Retrying and deleting items requires `write`. */
@@ -38,10 +40,34 @@ export const resumeQueue = (name: Text): Action => ({
   },
 });
 
+const affects = (amount: string): string => `This affects ${amount}.`;
+const itemsText = (count: number): string => countText(count, "item");
+
+const inspect = (name: Text): Promise<Queue> =>
+  hf().call("queue.inspect", { name: asText(name), consistency: "serializable" });
+
+/**
+ * Counts the items of a group or a tenant. The node's counts omit a group's scheduled items and a
+ * tenant's items from before tenants were turned on, so `known` is only a lower bound. A single
+ * page is read, because a listing contains the values.
+ */
+async function amountOf(filter: WireParamsOf<"queue.items">, known: number): Promise<string> {
+  const { items, more } = await hf().call("queue.items", {
+    ...filter,
+    limit: PAGE,
+    consistency: "serializable",
+  });
+  return more ? `at least ${itemsText(Math.max(items.length, known))}` : itemsText(items.length);
+}
+
+export const extentOfPart = (filter: WireParamsOf<"queue.items">, known: number) => async () =>
+  affects(await amountOf(filter, known));
+
 /** Retries the item `id`, or all dead items if `id` is omitted. */
 export const requeue = (name: Text, id?: number): Action => ({
   title: id === undefined ? "Retry all dead items" : "Retry the item",
   name,
+  ...(id === undefined && { extent: async () => affects(itemsText((await inspect(name)).dead)) }),
   effects: [
     id === undefined
       ? "Each dead item becomes ready again, and its attempt count is reset."
@@ -53,7 +79,7 @@ export const requeue = (name: Text, id?: number): Action => ({
     const count = await hf()
       .queue(asText(name))
       .requeue(id === undefined ? "dead" : [id]);
-    return `Requeued ${countText(count, "item")}.`;
+    return `Requeued ${itemsText(count)}.`;
   },
 });
 
@@ -64,8 +90,31 @@ export interface Chosen {
   readonly tenant?: string | undefined;
   readonly state: "dead" | "delayed" | "waiting";
   readonly ids: readonly number[] | null;
-  /** Infinity if the number of items is unknown. */
+  /** The number of items that the view has shown for the selection or the state. */
   readonly count: number;
+  readonly onDone?: () => void;
+}
+
+/** Whether `count` is complete. It is not for a tenant, or for one of the two waiting states. */
+const isCounted = ({ ids, state, tenant }: Chosen): boolean =>
+  ids !== null || (state !== "waiting" && tenant === undefined);
+
+const filterOf = ({ name, state, group, tenant }: Chosen) => ({
+  name,
+  state,
+  ...(group && { group }),
+  ...(tenant && { tenant }),
+});
+
+function extentOf(chosen: Chosen, sentence = affects): NonNullable<Action["extent"]> {
+  const { name, ids, state, count } = chosen;
+  if (ids !== null) return affects(`only item${count > 1 ? "s" : ""} ${ids.join(", ")}`);
+  if (isCounted(chosen)) return sentence(itemsText(count));
+  return async () => {
+    if (state !== "waiting") return sentence(await amountOf(filterOf(chosen), count));
+    const { ready, blocked } = await inspect(name);
+    return sentence(itemsText(ready + blocked));
+  };
 }
 
 /** Returns the selection that deletes an item only in this state, or null for a running item. */
@@ -83,49 +132,77 @@ export function noneLeft(error: unknown): number {
  * batch is read just before it is changed, so that items that have left the state are skipped.
  */
 async function inBatches(
-  { name, group, tenant, state, ids, count }: Chosen,
+  chosen: Chosen,
   change: (ids: number[]) => Promise<number>,
+  onlyFailed = false,
 ): Promise<number> {
+  const { ids } = chosen;
+  const count = isCounted(chosen) ? chosen.count : Number.POSITIVE_INFINITY;
   const lastId = ids === null ? Number.POSITIVE_INFINITY : Math.max(...ids);
   let afterId = ids === null ? 0 : Math.min(...ids) - 1;
-  const filter = { name, state, ...(group && { group }), ...(tenant && { tenant }) };
+  const filter = filterOf(chosen);
   let changed = 0;
   while (changed < count && afterId < lastId) {
-    const { items, more } = await hf().call("queue.items", { ...filter, afterId, limit: 500 });
-    const batch = items.map(({ id }) => id).filter(id => ids?.includes(id) ?? true);
+    const { items, more } = await hf().call("queue.items", { ...filter, afterId, limit: PAGE });
+    const batch = items
+      .filter(({ id, attempt }) => ids?.includes(id) ?? (attempt > 0 || !onlyFailed))
+      .map(({ id }) => id);
     if (batch.length > 0) changed += await change(batch.slice(0, count - changed)).catch(noneLeft);
     afterId = more ? (items.at(-1)?.id ?? lastId) : lastId;
   }
   return changed;
 }
 
-const chosenText = ({ count, state, group, tenant }: Chosen): string =>
-  (Number.isFinite(count) ? countText(count, `${state} item`) : `all ${state} items`) +
+const partText = ({ group, tenant }: Chosen): string =>
   (group === undefined ? "" : ` of group ${shown(group)}`) +
   (tenant === undefined ? "" : ` of tenant ${shown(tenant)}`);
 
-export const retryItems = (chosen: Chosen): Action => ({
-  title: `Retry ${chosenText(chosen)}`,
-  name: chosen.name,
-  effects: [
-    chosen.state === "dead"
-      ? "The items become ready now, and their attempt counts are reset."
-      : "The items become ready now, before they are due.",
-  ],
-  verb: "Retry",
-  run: async () => {
-    const { name } = chosen;
-    const count = await inBatches(
-      chosen,
-      async ids => (await hf().call("queue.requeue", { name, ids })).requeued,
-    );
-    return `Requeued ${countText(count, "item")}.`;
-  },
-});
+function chosenText(chosen: Chosen): string {
+  const { count, state } = chosen;
+  const which = isCounted(chosen) ? countText(count, `${state} item`) : `all ${state} items`;
+  return which + partText(chosen);
+}
+
+const UNFAILED: Field = {
+  name: "unfailed",
+  label: "Also release the items that have not failed, such as reminders and returned items",
+  kind: "flag",
+  value: "",
+};
+
+export function retryItems(chosen: Chosen): Action {
+  const { name, state, ids } = chosen;
+  // Retries share their state with the items that are scheduled for later, which must not run now.
+  const isMixed = state === "delayed" && ids === null;
+  return {
+    title: `Retry ${isMixed ? `delayed items${partText(chosen)}` : chosenText(chosen)}`,
+    name,
+    extent: isMixed
+      ? extentOf(chosen, amount => `This retries the failed items among ${amount}.`)
+      : extentOf(chosen),
+    effects: [
+      state === "dead"
+        ? "The items become ready now, and their attempt counts are reset."
+        : "The items become ready now, before they are due.",
+    ],
+    fields: isMixed ? [UNFAILED] : [],
+    verb: "Retry",
+    run: async ({ values }) => {
+      const count = await inBatches(
+        chosen,
+        async batch => (await hf().call("queue.requeue", { name, ids: batch })).requeued,
+        isMixed && !values[UNFAILED.name],
+      );
+      chosen.onDone?.();
+      return `Requeued ${itemsText(count)}.`;
+    },
+  };
+}
 
 export const deleteItems = (chosen: Chosen): Action => ({
   title: `Delete ${chosenText(chosen)}`,
   name: chosen.name,
+  extent: extentOf(chosen),
   effects: [
     `The items are deleted permanently, unless they are no longer ${chosen.state}.`,
     ...(chosen.state !== "waiting"
@@ -140,10 +217,10 @@ export const deleteItems = (chosen: Chosen): Action => ({
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
-    const { name, state, ids, group, tenant } = chosen;
+    const { ids } = chosen;
+    const { name, state, ...part } = filterOf(chosen);
     const purge = async (batch: readonly number[]): Promise<number> =>
       (await hf().call("queue.purge", { name, state, ids: [...batch], by, why })).purged;
-    const part = { ...(group && { group }), ...(tenant && { tenant }) };
     const count = await (ids !== null
       ? purge(ids).catch(noneLeft)
       : state === "waiting"
@@ -151,13 +228,15 @@ export const deleteItems = (chosen: Chosen): Action => ({
             .queue(name)
             .purge(state, { ...part, by, why })
         : inBatches(chosen, purge));
-    return `Deleted ${countText(count, "item")}.`;
+    chosen.onDone?.();
+    return `Deleted ${itemsText(count)}.`;
   },
 });
 
-export const deleteGroup = (name: string, group: string): Action => ({
+export const deleteGroup = (name: string, group: string, known: number): Action => ({
   title: `Delete all items of group ${shown(group)}`,
   name,
+  extent: extentOfPart({ name, group }, known),
   effects: [
     "The group's items are deleted permanently, including delayed items and the item in progress.",
     "Other groups are not affected.",
@@ -167,7 +246,7 @@ export const deleteGroup = (name: string, group: string): Action => ({
   isDangerous: true,
   run: async ({ by, why }) => {
     const count = await hf().queue(name).purge("all", { group, by, why });
-    return `Deleted ${countText(count, "item")}.`;
+    return `Deleted ${itemsText(count)}.`;
   },
 });
 

@@ -3,7 +3,7 @@ import { codeOf, hf } from "../connection.js";
 import type { Limits, Tenant, TenantListing } from "../tenant-text.js";
 import { countText, shown } from "../words.js";
 import type { Action, Field, Said } from "./action.js";
-import { noneLeft } from "./queue-actions.js";
+import { extentOfPart, noneLeft } from "./queue-actions.js";
 
 const COUNTS = [
   ["maxClaimed", "Maximum items in progress"],
@@ -142,9 +142,13 @@ async function hasItems(name: string, tenant: string): Promise<boolean> {
   }
 }
 
-export const deleteTenant = (name: string, tenant: string): Action => ({
+export const deleteTenant = (
+  name: string,
+  { tenant, ready, blocked, delayed, claimed, dead }: Tenant,
+): Action => ({
   title: `Delete all items of tenant ${shown(tenant)}`,
   name,
+  extent: extentOfPart({ name, tenant }, ready + blocked + delayed + claimed + dead),
   effects: [
     "The tenant's items are deleted permanently, including delayed items and items in progress.",
     "This includes items with the tenant's label from before tenants were turned on.",

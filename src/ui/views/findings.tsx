@@ -31,7 +31,7 @@ function actionOf(finding: Finding): Offer | null {
   if (action === "resume" && mayConfigure(name))
     return { label: "Resume…", action: resumeQueue(name) };
   if (action === "requeue" && mayWork(name))
-    return { label: "Retry…", action: requeue(name, itemId) };
+    return { label: itemId ? "Retry…" : "Retry all dead items…", action: requeue(name, itemId) };
   return runActionOf(finding);
 }
 

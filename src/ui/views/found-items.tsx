@@ -9,12 +9,16 @@ async function findItems(name: string, text: string, signal: AbortSignal): Promi
   const trimmed = text.trim() || text;
   const keys = [...new Set([text, trimmed])].map(dedupeKey => ({ dedupeKey }));
   const id = Number(/^#?(\d+)$/.exec(trimmed)?.[1]);
+  const find = (which: { readonly id: number } | { readonly dedupeKey: string }) =>
+    hf().call("queue.find", { name, ...which, consistency: "serializable" }, { signal });
   const results = await Promise.all(
-    [...keys, ...(Number.isSafeInteger(id) && id > 0 ? [{ id }] : [])].map(which =>
-      hf().call("queue.find", { name, ...which, consistency: "serializable" }, { signal }),
-    ),
+    [...keys, ...(Number.isSafeInteger(id) && id > 0 ? [{ id }] : [])].map(find),
   );
-  const items = results.flatMap(({ item }) => item ?? []);
+  // A successor waits for the run that it has superseded, so that run explains the wait.
+  const runs = await Promise.all(
+    results.flatMap(({ supersededId }) => (supersededId ? find({ id: supersededId }) : [])),
+  );
+  const items = [...runs, ...results].flatMap(({ item }) => item ?? []);
   return items.filter((item, at) => items.findIndex(one => one.id === item.id) === at);
 }
 

@@ -135,7 +135,7 @@ export function Groups({ name }: { readonly name: string }) {
 export function GroupView({ name: queue, group }: { readonly name: Text; readonly group: string }) {
   const name = asText(queue);
   const reading = useSlowRead("queue.groups", { name, group });
-  const dead = reading.result?.groups[0]?.dead ?? 0;
+  const { backlog = 0, dead = 0 } = reading.result?.groups[0] ?? {};
   return (
     <>
       <div class="row head">
@@ -148,7 +148,10 @@ export function GroupView({ name: queue, group }: { readonly name: Text; readonl
           </h1>
         </div>
         {mayWork(name) && (
-          <ActionButton label="Delete the group's items…" action={deleteGroup(name, group)} />
+          <ActionButton
+            label="Delete the group's items…"
+            action={deleteGroup(name, group, backlog + dead)}
+          />
         )}
       </div>
       <div class="card">

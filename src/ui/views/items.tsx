@@ -1,4 +1,5 @@
 /** Pages through the items of a queue. The listed items can be retried or deleted in bulk. */
+import { signal } from "@preact/signals";
 import { type WireResultOf, withoutStack } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -169,19 +170,27 @@ interface Props {
   readonly title: string;
   readonly name: string;
   readonly state?: Item["state"];
-  /** The number of items in `state`, if it is known. */
+  /** The number of items in `state`, as the node counts them. */
   readonly count?: number;
   readonly group?: string;
   readonly tenant?: string;
 }
 
+/**
+ * The selected IDs of each table. Only the user changes a selection, because an empty selection
+ * turns the buttons into actions on all items. A selection therefore outlasts its rows, which
+ * workers may claim at any time, and its table, which a failed read removes for a moment.
+ */
+const selections = signal<Readonly<Record<string, readonly number[]>>>({});
+
 /** Returns null if the user can change none of the listed items. */
 function chosenOf({ name, group, tenant, ...props }: Props, ids: readonly number[]): Chosen | null {
+  const { count = 0 } = props;
   const state = props.state && purgedAs(props.state);
-  if (!state || !mayWork(name) || props.count === 0) return null;
+  if (!state || !mayWork(name)) return null;
   if (ids.length > 0) return { name, group, tenant, state, ids, count: ids.length };
-  const count = (state !== "waiting" && props.count) || Number.POSITIVE_INFINITY;
-  return { name, group, tenant, state, ids: null, count };
+  // A tenant can have items that its count omits.
+  return count > 0 || tenant ? { name, group, tenant, state, ids: null, count } : null;
 }
 
 interface Position {
@@ -201,11 +210,15 @@ export function Items(props: Props) {
     setPosition(next);
   };
   const setPages = (next: Position["pages"]): void => turnTo({ isNewest, pages: next });
-  const [ticked, setTicked] = useState<readonly number[]>([]);
+  const table = JSON.stringify(filter);
+  const ids = selections.value[table] ?? [];
+  const select = (next: readonly number[]): void => {
+    selections.value = { ...selections.value, [table]: next };
+  };
+  const clear = (): void => select([]);
   const order = isNewest ? { newestFirst: true } : {};
   const reading = useItemPage({ ...filter, ...order, ...pages.at(-1), limit: PAGE });
   const { items = [], more = false, cursor } = reading.result ?? {};
-  const ids = ticked.filter(id => items.some(item => item.id === id));
   const chosen = chosenOf(props, ids);
   const checkbox = (id: number) =>
     chosen !== null && (
@@ -213,7 +226,7 @@ export function Items(props: Props) {
         type="checkbox"
         aria-label={`Select item ${id}`}
         checked={ids.includes(id)}
-        onChange={() => setTicked(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id])}
+        onChange={() => select(ids.includes(id) ? ids.filter(one => one !== id) : [...ids, id])}
       />
     );
   const reverse = (): void => turnTo({ isNewest: !isNewest, pages: [] });
@@ -222,7 +235,12 @@ export function Items(props: Props) {
       <button type="button" class="quiet" title="Reverse the order" onClick={reverse}>
         {isNewest ? "Newest" : "Oldest"} first ⇅
       </button>
-      {chosen !== null && <Bulk chosen={chosen} />}
+      {ids.length > 0 && (
+        <button type="button" class="quiet" onClick={clear}>
+          Clear selection
+        </button>
+      )}
+      {chosen !== null && <Bulk chosen={{ ...chosen, onDone: clear }} />}
     </div>
   );
   const start = cursor === undefined ? { afterId: items.at(-1)?.id ?? 0 } : { cursor };

@@ -225,7 +225,13 @@ function Requests({ job: status }: { readonly job: Job }) {
         <UserText text={sentences.join(" ").trim()} />
       </p>
       {pending > 0 && mayControl(job.name) && (
-        <ActionButton label="Cancel requests…" action={cancelRequests(job)} />
+        <ActionButton
+          label="Cancel requests…"
+          action={{
+            ...cancelRequests(job),
+            extent: `This affects ${countText(pending, "request")}.`,
+          }}
+        />
       )}
     </div>
   );

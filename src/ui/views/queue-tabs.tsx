@@ -2,7 +2,7 @@
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { Age, Link, UserText } from "../parts.js";
-import { go, QUEUE_TABS, type QueueTab } from "../route.js";
+import { go, place, QUEUE_TABS, type QueueTab } from "../route.js";
 import { capitalized, numberText } from "../words.js";
 import { FoundItems } from "./found-items.js";
 import { Groups } from "./groups.js";
@@ -71,6 +71,8 @@ export function QueueTabs({
     const top = box.current?.getBoundingClientRect().top ?? 0;
     if ((tab ?? find) && top > innerHeight - VISIBLE_PIXELS) box.current?.scrollIntoView();
   }, [tab, find]);
+  // Text that stayed in the box would make the next table look filtered.
+  const [typed, setTyped] = useState({ at: place.value, text: find });
   return (
     <div class="tabbed" ref={box}>
       {lastFailure && (
@@ -87,7 +89,8 @@ export function QueueTabs({
           type="search"
           aria-label="Find an item by key or ID"
           placeholder="Find an item by key or ID, then press Enter"
-          defaultValue={find}
+          value={(typed.at === place.value ? typed.text : find) ?? ""}
+          onInput={event => setTyped({ at: place.value, text: event.currentTarget.value })}
           onKeyDown={({ key, currentTarget: { value } }) => {
             if (key === "Enter") go({ view: "queue", name, find: value });
           }}

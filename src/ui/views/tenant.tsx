@@ -40,7 +40,7 @@ function Buttons({ name, found, listing }: Props) {
         </>
       )}
       {mayWork(name) && (
-        <ActionButton label="Delete the tenant's items…" action={deleteTenant(name, tenant)} />
+        <ActionButton label="Delete the tenant's items…" action={deleteTenant(name, found)} />
       )}
     </div>
   );
@@ -83,8 +83,10 @@ function TenantBody(props: Props) {
           </p>
         )}
       </div>
-      {mayHave("dead") && <Items title="Dead items" {...filter} state="dead" />}
-      {mayHave("delayed") && <Items title="Delayed items" {...filter} state="delayed" />}
+      {mayHave("dead") && <Items title="Dead items" {...filter} state="dead" count={found.dead} />}
+      {mayHave("delayed") && (
+        <Items title="Delayed items" {...filter} state="delayed" count={found.delayed} />
+      )}
       <Items title="All items" {...filter} />
       <Commands {...props} />
     </>
