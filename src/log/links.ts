@@ -5,7 +5,7 @@
 import { assert } from "../base/assert.js";
 import { formatNodeId, type NodeId } from "../base/ids.js";
 import { SHARED_LIMITS } from "../base/limits.js";
-import type { NetworkError } from "../base/network.js";
+import type { Address, NetworkError } from "../base/network.js";
 import type { Cancel } from "../base/ports.js";
 import {
   type BulkStream,
@@ -368,6 +368,7 @@ export class Links {
         return { process: this.#process, batches: batches(), isLoading: isLoading() };
       },
       positionOf: (peer, position) => this.#pinged(peer, position),
+      reachedAt: address => this.#reachedAt(address),
       admit: (peer, decide) => decide(this.#admit(peer)),
       joins: request => this.#joins(request),
       received: (from, message) => {
@@ -430,6 +431,18 @@ export class Links {
     const who = nameOf(this.#configuration, node);
     const before = member.peerUrls.join(", ");
     this.#options.note("info", `${who} has moved from ${before} to ${urls.join(", ")}`, {});
+  }
+
+  /**
+   * Records this node's own move, because only the leader writes addresses to the log, and this
+   * node may become the leader first. The flags alone do not prove a move. They are also different
+   * if an operator has set the member's next address in advance.
+   */
+  #reachedAt(address: Address): void {
+    const { admission, identity } = this.#opened;
+    const own = this.#configuration.members.find(({ id }) => id === identity.nodeId);
+    const urls = own === undefined ? null : this.#addresses.movedTo(own, address);
+    if (urls !== null) admission.movedTo(identity.nodeId, urls);
   }
 
   /**

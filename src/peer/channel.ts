@@ -5,12 +5,13 @@
  * handshake at first, and later a link or a bulk stream.
  */
 import { DecodeError, Reader, Writer } from "../base/codec.js";
-import type { CloseReason, Connection, ConnectionEvents } from "../base/network.js";
+import type { Address, CloseReason, Connection, ConnectionEvents } from "../base/network.js";
 import { type EndOfTurn, STAGE } from "../base/ports.js";
 import type { PeerContext } from "./context.js";
 import type { LogPosition } from "./contract.js";
 import { FRAME, FrameReader, HttpRequest, READS_BOTH_WAYS, readU32 } from "./frame.js";
 import { FrameBatch, NO_NUMBER } from "./frame-batch.js";
+import { readText } from "./hello.js";
 import { HTTP_ANSWER } from "./http-answer.js";
 
 export interface ChannelOwner {
@@ -18,6 +19,8 @@ export interface ChannelOwner {
   frame(type: number, payload: Uint8Array): void;
   /** Receives the log position from a ping. */
   positionReported?(position: LogPosition): void;
+  /** Receives the address that the other side has dialled, if a ping contains it. */
+  addressReported?(address: Address): void;
   /**
    * Called when the connection has closed, but not after `drop` or `close`. `startedByUs` is true
    * if this side closed the connection because the peer sent invalid data or went silent.
@@ -144,13 +147,20 @@ export class Channel implements ConnectionEvents {
     else this.ping();
   }
 
-  ping(): void {
+  /** `dialled` tells the other side at which address this side has reached it. */
+  ping(dialled: Address | null = null): void {
     const { host, ports } = this.#context;
     const position = new Writer(ports.bytes, POSITION_BYTES);
     const { process, batches, isLoading } = host.logPosition();
     position.u53(process);
     position.u53(batches);
-    if (isLoading !== undefined) position.boolean(isLoading);
+    if (isLoading !== undefined) {
+      position.boolean(isLoading);
+      if (dialled !== null) {
+        position.string(ports.bytes.utf8Encode(dialled.host));
+        position.u16(dialled.port);
+      }
+    }
     const parts = [READS_BOTH_WAYS, position.finish()];
     this.sendNumbered(FRAME.ping, this.#pings++ >>> 0, parts);
   }
@@ -233,6 +243,9 @@ export class Channel implements ConnectionEvents {
       const batches = reader.u53("ping.batches");
       const loading = reader.remaining === 0 ? {} : { isLoading: reader.boolean("ping.isLoading") };
       this.#owner.positionReported?.({ process, batches, ...loading });
+      if (this.#over || reader.remaining === 0) return;
+      const host = readText(reader, this.#context.ports.bytes, "ping.host");
+      this.#owner.addressReported?.({ host, port: reader.u16("ping.port") });
     } catch (error) {
       this.#failOn(error);
     }

@@ -154,6 +154,8 @@ export interface PeerHost {
    * nothing more is read from that peer.
    */
   positionOf(peer: NodeId, position: LogPosition): HandshakeRefusal | null;
+  /** Called when a peer has reached this node at `address`. Peers up to 0.11.0 do not report it. */
+  reachedAt?(address: Address): void;
   /**
    * Decides whether to admit a peer whose cluster and token match. `decide(null)` admits the peer.
    * Call `decide` at most once, now or later. Both sides make this check for each connection.

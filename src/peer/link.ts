@@ -122,7 +122,7 @@ export class Link implements DiallerOwner {
   dialled(channel: Channel): void {
     this.#ours = channel;
     channel.handOver(this.#ownerOf(channel));
-    channel.ping();
+    channel.ping(this.#dialler.address);
     this.#comeUp();
   }
 
@@ -202,6 +202,7 @@ export class Link implements DiallerOwner {
         const refusal = this.#context.host.positionOf(this.#peer.id, position);
         if (refusal !== null) this.#refuse(channel, refusal);
       },
+      addressReported: address => this.#context.host.reachedAt?.(address),
       closed: (startedByUs, problem) => this.#lost(startedByUs, problem),
     };
   }

@@ -49,6 +49,23 @@ describe("a member at another address", () => {
     cluster.untilAllHave("two");
   });
 
+  test.each([
+    ["new addresses", { a: 2480, b: 2481, c: 2482 }],
+    ["one new address", { a: 2480, b: 2380, c: 2380 }],
+    ["two new addresses", { a: 2380, b: 2481, c: 2482 }],
+  ])("is recorded even if it leads after a restart with %s", (_, ports) => {
+    const cluster = new Cluster(["a", "b", "c"]);
+    cluster.startAll();
+    cluster.append("one");
+    cluster.untilAllHave("one");
+    for (const node of cluster.nodes) node.kill();
+    for (const node of cluster.nodes) node.start({ ports });
+    const isRecorded = (node: TestNode): boolean =>
+      node.isUp &&
+      Object.entries(ports).every(([name, port]) => urlOf(node, name) === `http://${name}:${port}`);
+    cluster.until(() => cluster.nodes.every(isRecorded), "all addresses are in the log");
+  });
+
   test("that is alone writes its address itself", () => {
     const cluster = new Cluster(["a"]);
     const [a] = cluster.nodes as [TestNode];
@@ -89,6 +106,30 @@ test("a URL that an operator writes before the member moves stays", () => {
   member.start({ ports: { [member.name]: 2480 } });
   cluster.append("three");
   cluster.untilAllHave("three");
+});
+
+test("a leader does not replace its next URL with the URL in its flags", () => {
+  const cluster = new Cluster(["a", "b", "c"]);
+  cluster.startAll();
+  cluster.append("one");
+  cluster.untilAllHave("one");
+  const leader = cluster.leader();
+  const next = `http://${leader.name}:2480`;
+  const { nodeId: member } = leader.running.status();
+  leader.running.changeMembers({ kind: "update", member, peerUrls: [next] }, () => {});
+  cluster.until(() => cluster.up.every(node => urlOf(node, leader.name) === next), "the change");
+  // The restarted follower reaches the leader at the former URL.
+  const [follower] = cluster.followers() as [TestNode];
+  follower.kill();
+  follower.start();
+  cluster.append("two");
+  cluster.untilAllHave("two");
+  const [other] = cluster.followers().filter(node => node !== follower) as [TestNode];
+  other.kill();
+  other.start();
+  cluster.advance(5_000);
+  expect(cluster.leader()).toBe(leader);
+  expect(cluster.up.map(node => urlOf(node, leader.name))).toEqual([next, next, next]);
 });
 
 test("a member tells a peer that cannot connect back from a peer that is down", () => {
