@@ -3,6 +3,7 @@ import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileText } from "holdfast-protocol";
+import { sharedLockFiles } from "./lock-files.js";
 import {
   type Crontab,
   CrontabError,
@@ -78,7 +79,7 @@ export function crontabOf({ files, ignored }: CrontabText, options: CrontabOptio
     "only regular files are read whose names consist of letters, digits, - and _, " +
     "optionally followed by .cron or .crontab";
   const ofIgnored = ignored.length === 0 ? [] : [`ignoring ${ignored.join(", ")}; ${rule}`];
-  return { jobs, warnings: [...ofIgnored, ...warnings] };
+  return { jobs, warnings: [...ofIgnored, ...warnings, ...sharedLockFiles(jobs)] };
 }
 
 /** Rejects with a `CrontabError` if the crontab cannot be read or has a wrong line. */

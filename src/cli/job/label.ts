@@ -4,14 +4,12 @@
  * Unlike a derived job name, a label may change between releases.
  */
 import { isSecretName } from "holdfast-protocol";
+import { afterOptions, baseName, commandsOf } from "./shell-words.js";
 
 const MAX_WORDS = 3;
 /** Limits the recursion for a command that consists of wrappers. */
 const MAX_DEPTH = 16;
 
-const TOKEN =
-  /\d*[<>]+&?|[;&|()\n]+|(?:'[^']*'|"(?:\\.|[^"\\])*"|`[^`]*`|\$\([^)]*\)|\\.|[^\s;&|()<>])+/gs;
-const QUOTING = /'([^']*)'|"((?:\\.|[^"\\])*)"|\\(.)/gs;
 const ASSIGNMENT = /^\w+=/;
 const PROGRAM = /^\w[\w.+-]{0,47}$/;
 /** Generated secrets contain digits or capitals, which a subcommand rarely does. */
@@ -55,31 +53,6 @@ const WRAPPERS = new Map(
 /** These wrappers take one argument before the program. */
 const WITH_OPERAND = words("timeout flock");
 const INTERPRETER_OPTIONS = words("-d -I -W -X -o -eo -euo -r --require --import -cp -classpath");
-
-const baseName = (word: string): string => word.slice(word.lastIndexOf("/") + 1);
-
-const unquoted = (word: string): string =>
-  word.replace(QUOTING, (_, single, double, escaped) => single ?? double ?? escaped);
-
-/** Splits shell text into the words of its simple commands, without redirections. */
-function commandsOf(text: string): string[][] {
-  const commands: string[][] = [[]];
-  let isTarget = false;
-  for (const token of text.match(TOKEN) ?? []) {
-    if (token.startsWith("#")) break;
-    const isRedirection = /^\d*[<>]/.test(token);
-    if (/^[;&|()\n]/.test(token)) commands.push([]);
-    else if (!isRedirection && !isTarget) commands.at(-1)?.push(unquoted(token));
-    isTarget = isRedirection;
-  }
-  return commands;
-}
-
-function afterOptions(args: readonly string[], withValue: ReadonlySet<string>): readonly string[] {
-  let at = 0;
-  while (args[at]?.startsWith("-")) at += withValue.has(args[at] ?? "") ? 2 : 1;
-  return args.slice(at);
-}
 
 function plainLabel([path = "", ...args]: readonly string[]): string {
   const label = [baseName(path)];

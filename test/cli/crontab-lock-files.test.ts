@@ -1,0 +1,93 @@
+/** Lines that share a `flock` file can run on different hosts, where the file excludes nothing. */
+import { expect, test } from "vitest";
+import { crontabOf } from "../../src/cli/crontab/read.js";
+
+const OPTIONS = { name: "app", system: false, hostZone: () => "UTC" };
+const VARIABLES = "HOME=/srv\nDIR=/run\nLOCK=/run/a.lock\nFLOCK=/usr/bin/flock -n\n";
+const linesOf = (commands: readonly string[]): string =>
+  commands.map(command => `* * * * * ${command}\n`).join("");
+
+function warningsOf(commands: readonly string[], system = false, variables = VARIABLES) {
+  const files = [{ text: variables + linesOf(commands) }];
+  return crontabOf({ files, ignored: [] }, { ...OPTIONS, system }).warnings;
+}
+
+test.each([
+  "flock /run/a.lock two",
+  "/usr/bin/flock -n /run/a.lock two >> /var/log/two.log 2>&1",
+  "flock -w 10 /run/a.lock two",
+  "flock -w10 -x /run/a.lock two",
+  "flock -xnE 0 /run/a.lock two",
+  "flock -s /run/a.lock two",
+  "flock -n /run/a.lock -c 'two | three'",
+  "flock --nonblock --timeout 5 --conflict-exit-code=0 -- /run/a.lock two",
+  "flock --wait 0.5 --conflict-exit-code 0 /run/a.lock --command two",
+  `flock -n "/run/a.lock" two`,
+  "flock -n '/run//a.lock' two",
+  "flock -n $LOCK two",
+  `flock -n "\${DIR}/a.lock" two`,
+  `flock -n \${UNSET:-/run}/a.lock two`,
+  "$FLOCK $LOCK two",
+  "L=$DIR/a.lock; flock $L two",
+  "flock ~/../run/a.lock two",
+  "flock ../run/a.lock two",
+  "cd /run && flock -n ./a.lock two",
+  "cd /srv/app; nice -n 19 ionice -c 3 timeout --kill-after 5 1h flock /run/a.lock two",
+  "test -x /bin/two && A=1 cronitor exec abc flock /run/a.lock two",
+  `bash -lc 'cd /run && flock -n a.lock two'`,
+  "flock /run/b.lock flock /run/a.lock two",
+  "flock /run/b.lock -c 'flock /run/a.lock two'",
+  "( flock -n 9 || exit 1; two ) 9>/run/a.lock",
+  "exec 200>>$LOCK; flock -w 5 200 && two",
+  "holdfast lock a -- flock /run/a.lock two",
+])("%s shares its file with a plain flock", command => {
+  expect(warningsOf(["flock /run/a.lock one", command])).toEqual([
+    "line 5 and line 6 share the flock file /run/a.lock, which does not exclude them on different " +
+      "hosts; use holdfast lock NAME -- CMD in each line, with --try in place of flock's -n",
+  ]);
+});
+
+test.each([
+  ["flock -w 10 /run/a.lock one", "flock -w 10 /run/b.lock two"],
+  ["flock -E 0 /run/a.lock one", "flock -E 0 /run/b.lock two"],
+  ["flock /run/a.lock one; flock /run/a.lock two", "three"],
+  ["flock -s /run/a.lock one", "flock -n --shared /run/a.lock two"],
+  ["cd /one && flock .lock one", "cd /two && flock .lock two"],
+  ["L=/one; flock $L one", "L=/two; flock $L two"],
+  ["(flock 9; one) 9>/one", "(flock 9; two) 9>/two"],
+  ["flock 9; one", "flock 9; two"],
+  ["flock /run/a.lock one", "exec 9>/run/a.lock; flock -u 9"],
+  ["flock /run/$HOLDFAST_JOB one", "flock /run/$HOLDFAST_JOB two"],
+  ["flock /run/a.lock one", "two # flock /run/a.lock two"],
+  ["flock /run/a.lock one", "echo flock /run/a.lock two"],
+  ["ssh db flock /run/a.lock one", "ssh db flock /run/a.lock two"],
+  ["holdfast lock a -- flock /run/a.lock one", "flock /run/a.lock holdfast lock a -- two"],
+  ["X='sh -c $X'; sh -c $X", `A=aa; ${"A=$A$A; ".repeat(40)}flock $A two`],
+])("%s and %s cause no warning", (...commands) => {
+  expect(warningsOf(commands)).toEqual([]);
+});
+
+test("a variable of the host is compared by its name", () => {
+  expect(warningsOf(["flock $TMP/a one", `flock \${TMP}/a two`])).toEqual([
+    expect.stringContaining("file $TMP/a,"),
+  ]);
+});
+
+test("each user has its own home directory", () => {
+  const lines = ["ana flock ~/a one", "bob flock $HOME/a two", "ana flock a three"];
+  expect(warningsOf(lines, true, "")).toEqual([
+    expect.stringContaining("line 1 and line 3 share the flock file ~ana/a,"),
+  ]);
+});
+
+test("each lock file gets one short warning, across the files of a directory", () => {
+  const many = Array.from({ length: 8 }, (_, at) => `flock /b run${at}`);
+  const files = [
+    { file: "x", text: linesOf(["flock /a one", ...many]) },
+    { file: "y", text: linesOf(["flock /a two"]) },
+  ];
+  expect(crontabOf({ files, ignored: [] }, OPTIONS).warnings).toEqual([
+    expect.stringMatching(/^line 1 of x and line 1 of y share the flock file \/a,/),
+    expect.stringMatching(/^line 2 of x, .* line 6 of x and 3 more share the flock file \/b,/),
+  ]);
+});
