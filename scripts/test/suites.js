@@ -502,6 +502,7 @@ export const ON_NODE_20 = [
   ...tests("cli", "backup-save", "child", "compile-cache", "crontab", "crontab-changes"),
   ...tests("cli", "crontab-mail", "job-output", "notify/receivers", "password", "processes"),
   ...tests("cli", "script-check", "supervisor", "supported-node", "tick", "times"),
+  ...tests("cli", "different-clusters"),
   ...tests("cron", "examples", "expression"),
   ...["test/storage/disk.", "test/compat/opens.", "test/state/heap/tenant-backlog."],
   ...e2e("tutorial.", "once.", "small-heap.", "bad-input.", "orderly-stop."),

@@ -6,6 +6,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
+import type { SecureContextOptions } from "node:tls";
 import { HoldfastError } from "holdfast-client";
 import { fileText, pemText, tokenText, withoutInvisible } from "holdfast-protocol";
 
@@ -156,3 +157,14 @@ export function authorizationIn(variables: Variables): string | undefined {
 /** Whether `--cacert` or `--cert` is set. Endpoints without a scheme then use TLS. */
 export const hasTlsOptions = (variables: Variables): boolean =>
   Boolean(variables.HOLDFAST_CACERT || variables.HOLDFAST_CERT);
+
+/**
+ * Reads the files of `--cacert`, `--cert` and `--key`, whose paths are in environment variables.
+ */
+export function certificates(): SecureContextOptions {
+  const { HOLDFAST_CACERT: ca, HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert } = process.env;
+  return {
+    ...(ca ? { ca: readPem(ca) } : {}),
+    ...(cert && key ? { cert: readPem(cert), key: readPem(key) } : {}),
+  };
+}

@@ -1,5 +1,5 @@
 /** `why`, and what `who`, `locks` and `queue` show when something stands still. */
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { endAll, Holdfast } from "./cli/holdfast.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
@@ -14,6 +14,21 @@ beforeAll(async () => {
 afterAll(async () => {
   await endAll();
   await cluster.close();
+});
+
+test("status and why warn of an endpoint of another cluster, and keep their exit codes", async () => {
+  const other = await Cluster.start(1);
+  onTestFinished(() => other.close());
+  const endpoints = [...cluster.endpoints, ...other.endpoints].join(",");
+  const mixed = (...args: string[]) => new Holdfast(args, { endpoints }).ended;
+  const err = expect.stringMatching(/^holdfast: warning: the endpoints belong to 2 different/);
+  const status = await mixed("status", "--json");
+  expect(status).toMatchObject({ code: 0, err });
+  expect(JSON.parse(status.out)).toBeInstanceOf(Array);
+  const out = expect.stringContaining("No other problems found.");
+  expect(await mixed("why")).toMatchObject({ code: 0, out, err });
+  expect(await mixed("why", "unknown")).toMatchObject({ code: 1, err });
+  expect(await run("status")).toMatchObject({ code: 0, err: "" });
 });
 
 test("a paused queue is named with its reason by each of them", async () => {

@@ -15,7 +15,7 @@ import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
 import { FileError, writeDurably } from "../durable-file.js";
 import { EXIT } from "../output/exit-codes.js";
 import { wantsWholeOutput } from "../output/reader.js";
-import { authorizationIn, completeLogin, hasTlsOptions, readPem } from "../password.js";
+import { authorizationIn, certificates, completeLogin, hasTlsOptions } from "../password.js";
 import { Addresses } from "./addresses.js";
 
 export interface SaveOptions {
@@ -57,17 +57,6 @@ const unreachable = (message: string): Failure => ({
   message,
   exitCode: EXIT.unreachable,
 });
-
-/**
- * Reads the files of `--cacert`, `--cert` and `--key`, whose paths are in environment variables.
- */
-function certificates(): https.RequestOptions {
-  const { HOLDFAST_CACERT: ca, HOLDFAST_CERT: cert, HOLDFAST_KEY: key = cert } = process.env;
-  return {
-    ...(ca ? { ca: readPem(ca) } : {}),
-    ...(cert && key ? { cert: readPem(cert), key: readPem(key) } : {}),
-  };
-}
 
 function ask(method: string, url: URL, addresses: Addresses, options: SaveOptions) {
   const { timeout = ANSWER_WITHIN_MS } = options;

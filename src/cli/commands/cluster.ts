@@ -2,6 +2,7 @@
 import type { Command } from "commander";
 import { type Client, type ClusterStatus, HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, withContext } from "../context.js";
+import { comparingClusters } from "../different-clusters.js";
 import { statusFrom } from "../member-status.js";
 import { EXIT } from "../output/exit-codes.js";
 import { printable, type TableOptions, table, terminalColumns } from "../output/table.js";
@@ -194,7 +195,11 @@ function status(): Command {
     return all.some(serves) ? EXIT.done : EXIT.unreachable;
   };
   return action<CommonOptions>(command, (_args, options) =>
-    withContext(options, context => act(context, options), ASKS_NODES),
+    withContext(
+      options,
+      context => comparingClusters(options, () => act(context, options)),
+      ASKS_NODES,
+    ),
   );
 }
 

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { formatDuration, isBefore080, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../context.js";
+import { comparingClusters } from "../different-clusters.js";
 import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet } from "../output/holders.js";
 import { answeringUrl, manualLinks } from "../output/manual-links.js";
@@ -81,7 +82,12 @@ export function describeCluster({ cluster }: Pick<List, "cluster">): string {
     : `${seen}.`;
 }
 
-export function describeFindings(list: List, columns = terminalColumns()): string {
+/** `hasWarning` is true if the command reports a problem that the list does not contain. */
+export function describeFindings(
+  list: List,
+  columns = terminalColumns(),
+  hasWarning = false,
+): string {
   const { cluster, findings, total, quietForMs } = list;
   const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns));
   const more =
@@ -93,7 +99,7 @@ export function describeFindings(list: List, columns = terminalColumns()): strin
     quietForMs === undefined || isExplained
       ? ""
       : wrap(`Note: ${describeQuiet(quietForMs)}.`, columns);
-  const isImpaired = quiet !== "" || cluster.reachable < cluster.voters;
+  const isImpaired = hasWarning || quiet !== "" || cluster.reachable < cluster.voters;
   const fine = isImpaired ? "No other problems found." : "No problems found.";
   const none = total === 0 ? [hasQuorum ? fine : wrap(UNCONFIRMED, columns)] : [];
   // Do not repeat the cluster summary if a finding about the cluster already includes it.
@@ -127,11 +133,15 @@ async function referToManual(
   print(`\n${manualLinks(url, findings)}`);
 }
 
-async function listAll(context: Context, options: CommonOptions): Promise<number> {
+async function listAll(
+  context: Context,
+  options: CommonOptions,
+  differ: Promise<boolean>,
+): Promise<number> {
   const { client, json, print, printJson } = context;
   const list = await client.call("diagnosis.list", { limit: MOST });
   if (json) printJson(list);
-  else print(describeFindings(list));
+  else print(describeFindings(list, terminalColumns(), await differ));
   await referToManual(context, options, list.findings.slice(0, SHOWN));
   return hasProblem(list) ? EXIT.negative : EXIT.done;
 }
@@ -205,10 +215,14 @@ export function why(): Command {
     withContext(
       options,
       first =>
-        preferringQuorum(first, options, context => {
-          if (options.history === true) return listPast(context, name);
-          return name === undefined ? listAll(context, options) : explain(context, options, name);
-        }),
+        comparingClusters(options, differ =>
+          preferringQuorum(first, options, context => {
+            if (options.history === true) return listPast(context, name);
+            return name === undefined
+              ? listAll(context, options, differ)
+              : explain(context, options, name);
+          }),
+        ),
       { asksNodes: true, inspects: true },
     ),
   );
