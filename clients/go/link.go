@@ -149,7 +149,7 @@ func (c *Client) adopt(cn *conn) {
 	}
 	c.disconnect()
 	if c.link.cluster != "" && c.link.cluster != cn.welcome.ClusterID {
-		c.leaveCluster()
+		c.leaveCluster(cn.welcome.ClusterID)
 	}
 	c.stopSearch() // A call that has just failed may have started another search.
 	c.link.conn, c.link.cluster, c.link.last = cn, cn.welcome.ClusterID, cn.endpoint
@@ -180,9 +180,10 @@ func (c *Client) adopt(cn *conn) {
 
 // leaveCluster discards all state that refers to the previous cluster. The new cluster could not
 // recognize a retry, and its lease ids and lock keys are unrelated.
-func (c *Client) leaveCluster() {
+func (c *Client) leaveCluster(next string) {
 	const why = "the endpoints now belong to a different cluster"
-	c.log(slog.LevelWarn, "holdfast: "+why)
+	c.log(slog.LevelWarn, "holdfast: "+why+"; unless the cluster was restored or replaced, "+
+		"run holdfast status with the same endpoints", "cluster", next, "former", c.link.cluster)
 	for _, l := range c.leases {
 		c.endLease(l, LostError{Reason: Revoked, explanation: why})
 	}

@@ -277,6 +277,13 @@ export const FAULTS: readonly Fault[] = [
     step: { stored: "api/a", json: 1, isWatched: true },
   },
   {
+    name: "the cluster is logged at every connection",
+    find: /self\._cluster = cluster(?=\n +is_serving)/,
+    replace: 'self._cluster = cluster; log.warning("%s", cluster)',
+    scenario: "a client logs once that it has arrived at a different cluster",
+    step: { untold: "log", beyond: 1 },
+  },
+  {
     name: "a lagging member counts as a recreated cluster",
     find: / and revision < self\.next:/,
     replace: ":",

@@ -200,6 +200,26 @@
     - { result: write, outcome: unknown }
     - { untold: kv.put }
 
+- name: a client logs once that it has arrived at a different cluster
+  why: nothing else explains why its keys are missing, or why a lock has two holders
+  client: { logs: logged-cluster }
+  steps:
+    - { call: first, do: call, op: kv.get, params: { key: a } }
+    - { result: first }
+    - { cut: true }
+    - { call: same, do: call, op: kv.get, params: { key: a } }
+    - { result: same }
+    - { untold: log }
+    - { cluster: logged-cluster }
+    - { cut: true }
+    - { call: other, do: call, op: kv.get, params: { key: a } }
+    - { result: other }
+    - { told: log, event: logged }
+    - { cut: true }
+    - { call: again, do: call, op: kv.get, params: { key: a } }
+    - { result: again }
+    - { untold: log, beyond: 1 }
+
 - name: another cluster gets a guarded write only if it knows the holder's lease
   why: a new, empty cluster reuses keys, so another client's grant could satisfy the guard
   client: { ttlMs: 30000 }

@@ -380,8 +380,10 @@ class ClientImpl implements Client {
 
   #connected(welcome: Welcome, renewal: Renewal | null): void {
     const { clusterId } = welcome;
-    if (this.#clusterId !== null && this.#clusterId !== clusterId)
+    if (this.#clusterId !== null && this.#clusterId !== clusterId) {
+      this.#context.log.otherCluster(clusterId, this.#clusterId);
       this.#requests.markOutcomesUnknown();
+    }
     this.#clusterId = clusterId;
     this.#service.connected(welcome);
     this.#placement.connected();

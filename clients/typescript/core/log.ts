@@ -100,6 +100,13 @@ export class ClientLog {
     emptyScope(this.#platform)(() => this.incident(`no node can be reached: ${failure}`));
   }
 
+  otherCluster(id: string, formerId: string): void {
+    const message =
+      `the endpoints now belong to a different cluster: ${id} instead of ${formerId}; unless the ` +
+      "cluster was restored or replaced, run holdfast status with the same endpoints";
+    emptyScope(this.#platform)(() => this.incident(message));
+  }
+
   connected(): void {
     if (!this.#isInOutage) return;
     this.#isInOutage = false;

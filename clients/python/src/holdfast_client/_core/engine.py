@@ -119,7 +119,12 @@ class Engine:
     def on_open(self, welcome: Fields, renewal: Renewal | None) -> None:
         cluster = str(welcome.get("clusterId"))
         if self._cluster not in (None, cluster):
-            log.warning("the endpoints now belong to a different cluster: %s", cluster)
+            log.warning(
+                "the endpoints now belong to a different cluster: %s instead of %s; unless the "
+                "cluster was restored or replaced, run holdfast status with the same endpoints",
+                cluster,
+                self._cluster,
+            )
             self.requests.doubt_all()
             self.streams.other_cluster()
         self._cluster = cluster

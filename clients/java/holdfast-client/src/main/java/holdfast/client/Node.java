@@ -19,6 +19,9 @@ final class Node {
   /** Whether the node was a standby when it was last inspected. */
   volatile boolean isStandby;
 
+  /** The node's cluster when it was last inspected, or "" before the first inspection. */
+  volatile String clusterId = "";
+
   /** The first response after this time causes another inspection. */
   volatile long inspectAtMs;
 
