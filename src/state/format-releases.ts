@@ -38,6 +38,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
   {
     format: 12,
     release: "0.12.0",
-    enables: ["A write that was rejected for a revoked token succeeds when resent with a new one."],
+    enables: [
+      "A write that was rejected for a revoked token succeeds when resent with a new one.",
+      "With blockOnDead, a new value of a dead item runs before the rest of its group.",
+    ],
   },
 ];

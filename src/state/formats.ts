@@ -335,4 +335,6 @@ export const SINCE = {
 
   /** `NOT_AUTHENTICATED` is not stored for retries, and leaves a waiting claim's placeholder. */
   retryAfterLogin: 12,
+  /** A dead item that blocks its group takes the value of a `latest` push, and keeps its place. */
+  revivedBlockers: 12,
 } as const;

@@ -3,6 +3,7 @@ import { expect } from "vitest";
 import {
   type Command,
   claimedItems,
+  ENTRY_FORMAT,
   listQueueItems,
   listTenants,
   type PushedItem,
@@ -27,8 +28,9 @@ export class Queue extends Driver {
   readonly held = new Map<string, QueueItem>();
   readonly #reloads: boolean;
 
-  constructor(reloads = false, limits: Partial<StateLimits> = {}) {
+  constructor(reloads = false, limits: Partial<StateLimits> = {}, format = ENTRY_FORMAT) {
     super(limits);
+    this.format = format;
     this.#reloads = reloads;
     this.recorder.endsSlices = true;
     this.do({ kind: "lease.grant", lease: "a", ttlMs: 600_000, owner: "", labels: {} });

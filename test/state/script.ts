@@ -9,6 +9,7 @@
  *   json {command}                any command as JSON
  *   read listJobs ["", "", 10]    any read function, with its arguments as JSON
  *   at 5000                       cluster time from here on
+ *   format 11                     the format of entries from here on
  *   wall 5000                     the leader's wall clock is set this far ahead (or back)
  *   get|range|inspect|check|entry|lines|lease|history|oldest      reads
  *   restore                       continue from a restored snapshot; its hash must be equal
@@ -225,6 +226,9 @@ function read(driver: Driver, line: string): string | null {
   switch (verb) {
     case "at":
       driver.nowMs = Number(words[0]);
+      return "";
+    case "format":
+      driver.format = Number(words[0]);
       return "";
     case "wall":
       driver.wallAheadMs += Number(words[0]);

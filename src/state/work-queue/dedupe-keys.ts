@@ -3,6 +3,7 @@
  * minimum time, and also until that item is claimed or, with a `dedupeMode`, until it is removed.
  * `latest.ts` has the further rules of the mode `latest`.
  */
+import { SINCE } from "../formats.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import type { QueueItem } from "./item.js";
 import { leaveKey } from "./latest.js";
@@ -40,17 +41,28 @@ export function isDuplicate({ dedupeMode }: PushedItem, { key, item }: KeyHolder
 export const isLatestPush = ({ dedupeMode }: PushedItem, holder: KeyHolder | undefined): boolean =>
   dedupeMode === "latest" || isLatest(holder?.key);
 
+/** A group that is named after the key adds nothing to the mode, but `replace` needs such a group. */
+export function hasSameGroup({ group = "" }: PushedItem, item: QueueItem): boolean {
+  const sharedName = (name: string): string => (name === item.dedupeKey ? "" : name);
+  return sharedName(group) === sharedName(item.group);
+}
+
 /** Returns what a push that is not a duplicate does to the item that holds its key. */
 export function effectOn(
-  { wallTimeMs }: ReadonlyState,
+  { entryFormat, wallTimeMs }: ReadonlyState,
   pushed: PushedItem,
   holder: KeyHolder | undefined,
 ): "changed" | "deleted" | "kept" {
   const item = holder?.item;
   if (item === undefined || item.token > 0) return "kept";
-  if (item.dead) return isLatestPush(pushed, holder) ? "deleted" : "kept";
   const { dedupeMode, atMs = 0 } = pushed;
-  return dedupeMode === "latest" && atMs <= wallTimeMs ? "changed" : "deleted";
+  const isNewValue = dedupeMode === "latest" && atMs <= wallTimeMs;
+  if (!item.dead) return isNewValue ? "changed" : "deleted";
+
+  // A new item would join the end of the group, behind the items that depend on it.
+  const keepsPlace = item.blocks && entryFormat >= SINCE.revivedBlockers;
+  if (keepsPlace && isNewValue && hasSameGroup(pushed, item)) return "changed";
+  return isLatestPush(pushed, holder) ? "deleted" : "kept";
 }
 
 /** The items of a key with the mode `latest` share one group. See `push-conflicts.ts`. */

@@ -152,6 +152,16 @@ export function withDelay(
     : { ...item, sinceMs, dueMs, delaysTenant };
 }
 
+/** Returns a dead item as a waiting item with all its attempts. */
+export const revived = (item: QueueItem, sinceMs: number): QueueItem => ({
+  ...item,
+  dead: false,
+  blocks: false,
+  attempt: 0,
+  crashes: 0,
+  sinceMs,
+});
+
 export type ItemState = "ready" | "blocked" | "delayed" | "claimed" | "dead";
 
 export const noItems = (): Record<ItemState, number> => ({

@@ -8,14 +8,17 @@
  *     in its first delay  changes it, restarts delay   done, deleted or out of attempts: the
  *     waiting otherwise   changes it                     successor continues on its own
  *     claimed             adds the successor           otherwise: the successor takes the claim
- *     dead                deletes it, adds an item       over, and is retried in its place
+ *     dead and blocking   changes and revives it         over, and is retried in its place
+ *     dead otherwise      deletes it, adds an item
  *
- * A push for a future time deletes a waiting item and adds a new item, as `replace` does.
+ * A push for a future time deletes a waiting or dead item and adds a new item, as `replace` does.
+ * So does a push to another group than that of a dead item.
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
-import { isInGroup, NO_NUMBERS, type QueueItem, stateOf, withPriority } from "./item.js";
+import { isInGroup, NO_NUMBERS, type QueueItem, revived, stateOf, withPriority } from "./item.js";
 import { higher, type Priority, priorityOf } from "./priorities.js";
 import { reportAttempt, reportBacklog } from "./reports.js";
+import { offerRetry } from "./retry.js";
 import type { PushedItem } from "./step-codec.js";
 import { transition } from "./transition.js";
 import type { IdQueue, WorkQueue } from "./work-queue.js";
@@ -75,11 +78,34 @@ export function leaveKey(
 }
 
 /** Sequence numbers are dropped, because they may have been used for the earlier value. */
-export const withNewValue = (item: QueueItem, pushed: PushedItem, priority: Priority): QueueItem =>
-  withPriority(
-    { ...item, value: pushed.value, labels: pushed.labels ?? null, numbers: NO_NUMBERS },
+export function withNewValue(
+  { clusterTimeMs }: ReadonlyState,
+  item: QueueItem,
+  { value, labels }: PushedItem,
+  priority: Priority,
+): QueueItem {
+  const waiting = item.dead ? revived(item, clusterTimeMs) : item;
+  return withPriority(
+    { ...waiting, value, labels: labels ?? null, numbers: NO_NUMBERS },
     higher(priorityOf(item), priority),
   );
+}
+
+/**
+ * Replaces a dead item that blocks its group with its revived version, and returns the stored item.
+ * That item waits like a retry, so that a key that always fails cannot starve other groups.
+ */
+export function reviveInPlace(
+  state: ReplicatedState,
+  queue: WorkQueue,
+  dead: QueueItem,
+  alive: QueueItem,
+): QueueItem {
+  state.workQueues.observer.itemReplaced(queue, dead, alive, 0);
+  const stored = offerRetry(state, queue, dead, alive);
+  reportBacklog(state, queue, 1);
+  return stored;
+}
 
 /** The remaining time for which a push has delayed the item. */
 export const firstDelayMs = (state: ReadonlyState, { dueMs, atMs }: QueueItem): number =>

@@ -11,7 +11,7 @@ export interface QueueObserver {
   itemChanged(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void;
   /**
    * Called before `prev` is removed in favour of `next`, and before `next` is stored. `delayMs` is
-   * the time for which its push still delays `next`.
+   * the time for which its push still delays `next`. A revived item replaces itself.
    */
   itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void;
   /** Called when an item loses its dedupe key to a push, but stays in the queue. */

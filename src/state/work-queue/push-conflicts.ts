@@ -1,7 +1,7 @@
 /** Rejects a push that disagrees with the item that holds its dedupe key. */
 import type { Refusal } from "../command/result.js";
 import { invalidBecause } from "../kv/check.js";
-import { isLatestPush, type KeyHolder } from "./dedupe-keys.js";
+import { hasSameGroup, isLatestPush, type KeyHolder } from "./dedupe-keys.js";
 import { labelOf, type QueueItem } from "./item.js";
 import type { PushedItem } from "./step-codec.js";
 import type { WorkQueue } from "./work-queue.js";
@@ -30,10 +30,8 @@ export function checkConflicts(
   );
 }
 
-/** A group that is named after the key adds nothing to the mode, but `replace` needs such a group. */
-function checkSameGroup({ group = "" }: PushedItem, holder: QueueItem): Refusal | null {
-  const sharedName = (name: string): string => (name === holder.dedupeKey ? "" : name);
-  if (sharedName(group) === sharedName(holder.group)) return null;
+function checkSameGroup(pushed: PushedItem, holder: QueueItem): Refusal | null {
+  if (hasSameGroup(pushed, holder)) return null;
   return invalidBecause(
     "group",
     "the item that holds this key has a different group; use the same group, or cancel that item first",

@@ -86,7 +86,7 @@ export class PushGrowth {
       const priority = pushedPriority(change.queue, pushed) ?? "normal";
       const item =
         earlier !== undefined && effect === "changed"
-          ? withNewValue(earlier, pushed, priority)
+          ? withNewValue(this.#state, earlier, pushed, priority)
           : atPriority(newItem(this.#state, inKeysGroup(pushed, holder)), priority);
       this.#countAdded(change, item);
       if (item.dedupeKey !== "")

@@ -7,7 +7,7 @@ import { endDelay, enqueue, remove } from "./changes.js";
 import { effectOn, inKeysGroup, type KeyHolder, MAX_DEDUPE_MS, newKey } from "./dedupe-keys.js";
 import { withDoubtedTime } from "./doubted-time.js";
 import { atPriority, inTenant, labelOf, NO_NUMBERS, type QueueItem, stateOf } from "./item.js";
-import { firstDelayMs, restartedDelayMs, withNewValue } from "./latest.js";
+import { firstDelayMs, restartedDelayMs, reviveInPlace, withNewValue } from "./latest.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -187,15 +187,19 @@ function addItem(state: ReplicatedState, queue: WorkQueue, item: QueueItem): voi
   }
 }
 
-/** Gives a waiting item the value of a push with the mode `latest`. */
+/** Gives a waiting or blocking item the value of a push with the mode `latest`. */
 function changeItem(
   state: ReplicatedState,
   queue: WorkQueue,
   prev: QueueItem,
   pushed: PushedItem,
 ): void {
-  const item = withNewValue(prev, pushed, pushedPriority(queue, pushed) ?? "normal");
+  const item = withNewValue(state, prev, pushed, pushedPriority(queue, pushed) ?? "normal");
   if (item.priority !== undefined) state.workQueues.addLevels(queue, item);
+  if (prev.dead) {
+    reviveInPlace(state, queue, prev, item);
+    return;
+  }
 
   const isFirstDelay = prev.groupPosition === 0;
   const delayMs = isFirstDelay ? restartedDelayMs(state, prev, pushed) : 0;

@@ -11,7 +11,7 @@ import { FREE_CHANGES, WORK } from "../work.js";
 import { endDelay, enqueue, fail, remove } from "./changes.js";
 import { holderOf } from "./dedupe-keys.js";
 import { endClaimLease, MAX_CHANGES } from "./due.js";
-import { itemKey, type QueueItem, stateOf } from "./item.js";
+import { itemKey, type QueueItem, revived, stateOf } from "./item.js";
 import { QueuePlan } from "./plan.js";
 import { reportBacklog, reportLostClaim } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -163,14 +163,7 @@ export function applyQueueRequeue(
       endDelay(state, queue, item, "requeued");
       continue;
     }
-    const alive = {
-      ...item,
-      dead: false,
-      blocks: false,
-      attempt: 0,
-      crashes: 0,
-      sinceMs: clusterTimeMs,
-    };
+    const alive = revived(item, clusterTimeMs);
     if (item.blocks) {
       transition(state, queue, item, alive);
     } else {

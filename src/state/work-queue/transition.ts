@@ -12,7 +12,7 @@
  *                                                                key has a claim (`latest.ts`)
  *     ready     new        0                *new  set
  *               retry      0                *kept kept           retryRank, if it has a group
- *               requeued   0                *kept kept
+ *               requeued   0                *kept kept           retryRank, if a push revived it
  *     claimed              maxRunMs, or 0   kept  kept           *token and lease
  *     dead                 0                kept  kept           *dead, and blocks if it is still
  *                                                                first in its group
