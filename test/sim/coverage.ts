@@ -103,6 +103,7 @@ export const RARE = {
   "a purge of waiting items needed another batch": "workers can claim between two batches",
   "a key reached its longest delay": "a push with the mode latest cannot postpone its item in full",
   "a successor inherited a failed run": "the key was pushed while its item was claimed",
+  "a push revived a blocking item": "the dead item takes the value, and stays first in its group",
   "an overdue level went first": "a more urgent item could have been claimed",
   "an item kept its number": "a later attempt draws the number that the item has",
   "several names granted at once": "a multi-lock request gets all of its locks",

@@ -7,6 +7,8 @@
  * - A key keeps its attempts and its retry delay through pushes and through a failed predecessor.
  * - A key that is due is not overtaken, however often it is pushed, and pushes postpone it only up
  *   to `maxDelayMs`. This is checked for the keys without a group, a priority or a time.
+ * - Once a dead key blocks the group, no other key of that group runs until the key is done or
+ *   cancelled, whichever values it gets meanwhile. The workload has only one group.
  */
 import {
   type Command,
@@ -15,6 +17,7 @@ import {
   findItem,
   type PushedItem,
   type QueueItem,
+  SINCE,
   type StateMachine,
 } from "../../../src/state/index.js";
 import { sometimes } from "../coverage.js";
@@ -33,6 +36,7 @@ interface Work {
   retryMs: number;
   attempts: number;
   isDead: boolean;
+  readonly hasGroup: boolean;
   /** False if the model does not know the work's times, attempts or place. */
   isExact: boolean;
 }
@@ -54,15 +58,20 @@ export class LatestModel {
   readonly #newest = new Map<string, Work>();
   readonly #runs = new Map<string, Run>();
   #lastToken = 0;
+  #blockOnDead = false;
+  /** The key that has died at the front of the group, and is still there. */
+  #blocker: string | null = null;
 
   constructor(machine: StateMachine, fail: Fail) {
     this.#machine = machine;
     this.#fail = fail;
   }
 
-  /** The number of keys whose newest value is neither done nor dead. */
+  /** The number of keys whose newest value is not done, dead or behind a dead item. */
   get left(): number {
-    return [...this.#newest.values()].filter(({ isDead }) => !isDead).length;
+    const isBlocked = this.#newest.get(this.#blocker ?? "")?.isDead === true;
+    return [...this.#newest.values()].filter(one => !one.isDead && !(isBlocked && one.hasGroup))
+      .length;
   }
 
   get #nowMs(): number {
@@ -76,7 +85,10 @@ export class LatestModel {
         if (item.token > this.#lastToken) this.#claimed(item);
     if (again || result.kind === "refused") return;
 
-    if (command.kind === "queue.configure") this.isConfigured = true;
+    if (command.kind === "queue.configure") {
+      this.isConfigured = true;
+      this.#blockOnDead = command.settings.blockOnDead ?? this.#blockOnDead;
+    }
     if (command.kind === "queue.push") for (const item of command.items) this.#pushed(item);
     if (command.kind === "queue.ack") this.#ended(this.#keyOf(command.token), "done");
     if (command.kind === "queue.nack")
@@ -99,18 +111,26 @@ export class LatestModel {
     }
   }
 
-  #fresh(value: string, delayMs: number, isExact: boolean): Work {
+  #fresh(
+    { value, hasGroup, isExact }: Pick<Work, "value" | "hasGroup" | "isExact">,
+    delayMs: number,
+  ): Work {
     const firstMs = this.#nowMs;
     const dueMs = firstMs + delayMs;
-    return { value, firstMs, dueMs, retryMs: 0, attempts: 0, isDead: false, isExact };
+    return { value, firstMs, dueMs, retryMs: 0, attempts: 0, isDead: false, hasGroup, isExact };
   }
 
   #pushed(pushed: PushedItem): void {
     const { dedupeKey: key = "", value, delayMs = 0, maxDelayMs = 10 * delayMs } = pushed;
     const isExact = (pushed.group ?? pushed.labels ?? pushed.atMs) === undefined;
+    const hasGroup = pushed.group !== undefined;
     const work = this.#newest.get(key);
+    if (work?.isDead && key === this.#blocker) {
+      if (this.#machine.state.entryFormat < SINCE.revivedBlockers) this.#blocker = null;
+      else sometimes("a push revived a blocking item");
+    }
     if (work === undefined || work.isDead || work === this.#runs.get(key)?.work) {
-      this.#newest.set(key, this.#fresh(value, delayMs, isExact));
+      this.#newest.set(key, this.#fresh({ value, hasGroup, isExact }, delayMs));
       return;
     }
 
@@ -127,6 +147,8 @@ export class LatestModel {
     const work = this.#newest.get(key);
     if (this.#runs.has(key)) this.#fail(`key ${key} has two claims`);
     if (work?.value !== value || work.isDead) this.#fail(`key ${key} ran with an outdated value`);
+    if (work.hasGroup && key !== (this.#blocker ?? key))
+      this.#fail(`key ${key} passed key ${this.#blocker}, which blocks the group`);
     work.attempts++;
     this.#runs.set(key, { work, token, lease });
     if (!work.isExact) return;
@@ -150,6 +172,8 @@ export class LatestModel {
     this.#runs.delete(key);
     if (newest === undefined) return;
 
+    if (work.hasGroup && (outcome === "done" || outcome === "dead"))
+      this.#blocker = outcome === "dead" && this.#blockOnDead && newest === work ? key : null;
     if (outcome === "retry" || outcome === "return") {
       if (newest !== work) sometimes("a successor inherited a failed run");
       const isReturned = outcome === "return";
@@ -167,8 +191,8 @@ export class LatestModel {
   }
 
   #requeued(): void {
-    for (const [key, { value, isDead, isExact }] of this.#newest)
-      if (isDead) this.#newest.set(key, this.#fresh(value, 0, isExact));
+    for (const [key, work] of this.#newest)
+      if (work.isDead) this.#newest.set(key, this.#fresh(work, 0));
   }
 
   #cancelled(key: string, includeRunning: boolean, outcome: string): void {
@@ -176,6 +200,7 @@ export class LatestModel {
     if (this.#runs.has(key)) expected = includeRunning ? "interrupted" : "running";
     if (outcome !== expected) this.#fail(`cancelling ${key} reported ${outcome}, not ${expected}`);
     this.#newest.delete(key);
+    if (key === this.#blocker) this.#blocker = null;
     if (includeRunning) this.#runs.delete(key);
   }
 }

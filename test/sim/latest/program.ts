@@ -35,7 +35,9 @@ export const latestValues: Workload = async (me, work) => {
     await me.sleep(random.below(200));
     const dice = work.isOver() ? -1 : random.below(10);
     if (dice === 0) throw new Error(FAILURE);
-    if (dice === 1) await item.nack({ outcome: "dead", error: "no use" });
+    // Only two keys share a group, so they must die often for one to block the other.
+    const dies = dice === 1 || (dice > 6 && item.group !== undefined);
+    if (dies) await item.nack({ outcome: "dead", error: "no use" });
     if (dice === 2) await item.nack({ outcome: "return", delayMs: oneOf(random, [0, 400]) });
     work.count("latest value worked on");
   };
@@ -52,7 +54,9 @@ async function produce(me: SimClient): Promise<void> {
     await client.call("queue.requeue", { name });
   } else if (dice === 1) {
     await client.call("queue.dropkeys", { name });
-  } else if (dice < 4) {
+  } else if (dice === 2) {
+    await client.call("queue.configure", { name, blockOnDead: random.below(4) > 0 });
+  } else if (dice < 5) {
     const includeRunning = random.below(3) === 0;
     await client.call("queue.cancel", { name, dedupeKey: oneOf(random, KEYS), includeRunning });
   } else {

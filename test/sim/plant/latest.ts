@@ -71,6 +71,15 @@ export const LATEST_BUGS: readonly Bug[] = [
   },
   {
     ...common,
+    name: "latest: a push replaces the dead item that blocks its group",
+    file: `${STATE}/dedupe-keys.js`,
+    find: "keepsPlace &&",
+    replace: "false &&",
+    why: "the rest of the group runs before the new value",
+    by: /blocks the group/,
+  },
+  {
+    ...common,
     name: "latest: drop-keys deletes the keys of this mode",
     file: `${STATE}/drop-keys.js`,
     find: "itemKey(queue.number, 1)",
