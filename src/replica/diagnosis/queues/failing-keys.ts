@@ -1,30 +1,44 @@
-/** The finding about keys whose items would be dead if pushes did not keep replacing them. */
+/**
+ * Reports the keys whose items would be dead if pushes did not keep replacing them. Such a key
+ * alternates between a dead and a waiting item. Both states have the same code, because a change
+ * of the code would close the problem at every push.
+ */
 import { plural } from "holdfast-protocol";
 import { failingKeysOf, type ObservedState, type WorkQueueView } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { shownError } from "../findings/words.js";
 import { RECENT_DEATH_MS } from "./times.js";
 
-export function failingKeys(
+/** Adds the failing keys to `dead`, which is the finding about the dead items of that `kind`. */
+export function withFailingKeys(
   state: ObservedState,
   moment: Moment,
   { name, counts }: WorkQueueView,
+  { kind, dead }: { readonly kind: "blocking" | "others"; readonly dead: Finding | null },
 ): Finding | null {
-  const keys = failingKeysOf(state, name, moment.nowMs - RECENT_DEATH_MS);
-  if (keys === null) return null;
+  const keys = failingKeysOf(state, name, kind, moment.nowMs - RECENT_DEATH_MS);
+  if (keys === null) return dead;
 
   const { count, id, error } = keys;
+  const summary = `The items of ${plural(count, "dedupe key")} keep failing.`;
   const last =
     error === "" ? "" : ` The last error of such a key was "${shownError(moment.bytes, error)}".`;
+  const details = `Each key has used up its attempts since its last success, but new pushes keep its item from staying dead. The key of item ${id} failed last.${last}`;
+  if (dead !== null)
+    return {
+      ...dead,
+      severity: "warning",
+      cause: `${dead.cause} ${summary} ${details}`,
+      details: `${dead.details} ${summary} ${details}`,
+      affectedCount: (dead.affectedCount ?? 0) + count,
+    };
+
   return {
     kind: "queue",
     name,
-    code: "backlog-old",
+    code: kind === "blocking" ? "dead-item-blocks" : "dead-items",
     severity: "warning",
-    ...stated(
-      `The items of ${plural(count, "dedupe key")} keep failing.`,
-      `Each key has used up its attempts since its last success, but new pushes keep its item from staying dead. The key of item ${id} failed last.${last}`,
-    ),
+    ...stated(summary, details),
     waitingCount: counts.ready + counts.blocked,
     affectedCount: count,
     itemId: id,

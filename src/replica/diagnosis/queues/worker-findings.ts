@@ -13,7 +13,6 @@ import {
 import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
-import { failingKeys } from "./failing-keys.js";
 import { oldBacklog } from "./old-backlog.js";
 import { ofTenant, outcomesOf, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
@@ -48,9 +47,7 @@ export function workerFindings(
   const slow =
     withoutWorker(state, moment, queue, tenants) ??
     oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
-  // A queue has at most one finding of each code.
-  const failing = slow?.code === "backlog-old" ? null : failingKeys(state, moment, queue);
-  return [stuck, slow, failing].filter(one => one !== null);
+  return [stuck, slow].filter(one => one !== null);
 }
 
 /** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */

@@ -104,7 +104,6 @@ export class QueueObservations implements QueueObserver {
     if (from !== to) this.waits[from].move(owner, this.#waitedSinceMs, null);
     this.waits[to].move(owner, from === to ? this.#waitedSinceMs : null, sinceMs);
     this.superseded.put(prev, item);
-    if (item?.dead && this.superseded.has(item)) replacements.forget(item);
     this.retryWaits.put(owner, prev, item);
     this.retryCounts.put(prev, item);
     if (prev?.dead) this.deaths.delete(prev);
@@ -130,15 +129,13 @@ export class QueueObservations implements QueueObserver {
   itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void {
     if (next.id !== prev.id) this.#replacedId = prev.id;
     const replacement = { prev, next, delayMs, nowMs: this.#nowMs() };
-    const isFailing = this.replacements.carry(replacement, queue.settings.maxAttempts);
+    const isFailing = this.replacements.carry(replacement, queue.settings);
     if (isFailing && prev.error !== "") this.ofQueue(queue).keyError = prev.error;
     this.retryWaits.carry(replacement);
   }
 
   itemSuperseded(item: QueueItem): void {
     this.superseded.add(item);
-    // The item no longer shows how its key fares.
-    if (item.dead) this.replacements.forget(item);
   }
 
   attemptEnded(queue: WorkQueue): void {

@@ -25,15 +25,19 @@ export function retriesOf(
   return queue === undefined ? NO_RETRIES : observed.retryCounts.ofQueue(queue.number);
 }
 
-/** Returns null unless a key that keeps failing through its replacements has failed after a time. */
+/**
+ * Returns null unless a key that keeps failing through its replacements has failed after a time.
+ * `kind` says whether the keys' items would block their groups if they died.
+ */
 export function failingKeysOf(
   { observed, workQueues }: ObservedState,
   name: string,
+  kind: "blocking" | "others",
   afterMs: number,
 ): (FailingKeys & { readonly error: string }) | null {
   const queue = workQueues.get(name);
   if (queue === undefined) return null;
-  const keys = observed.replacements.failingKeys(queue.number, afterMs);
+  const keys = observed.replacements.failingKeys(queue.number, kind === "blocking", afterMs);
   return keys && { ...keys, error: observed.ofQueue(queue).keyError };
 }
 

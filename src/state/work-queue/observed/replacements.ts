@@ -5,6 +5,7 @@
 import { KeyMap } from "../../kv/key-map.js";
 import { eightBytes } from "../../kv/number-key.js";
 import { itemKey, type QueueItem } from "../item.js";
+import type { QueueSettings } from "../settings.js";
 import { carriedMs, type Replacement, waitingSinceMs } from "./waits.js";
 
 interface History {
@@ -14,9 +15,17 @@ interface History {
   /** The failed attempts that the item's own `attempt` does not include. */
   readonly failures: number;
   readonly failedMs: number;
+  /** Whether the item would block its group if it died. */
+  readonly blocks: boolean;
 }
 
-const NO_HISTORY: Readonly<History> = { id: 0, waitedMs: 0, failures: 0, failedMs: 0 };
+const NO_HISTORY: Readonly<History> = {
+  id: 0,
+  waitedMs: 0,
+  failures: 0,
+  failedMs: 0,
+  blocks: false,
+};
 
 /** The keys that have failed as often as a dead item, without a success in between. */
 export interface FailingKeys {
@@ -25,23 +34,24 @@ export interface FailingKeys {
   readonly id: number;
 }
 
-const failingKey = (queue: number, { failedMs, id }: History): string =>
-  [itemKey(queue, failedMs), eightBytes(id)].join("");
+const timeKey = (queue: number, blocks: boolean, ms: number): string =>
+  (blocks ? "b" : "d") + itemKey(queue, ms);
+
+const failingKey = (queue: number, { blocks, failedMs, id }: History): string =>
+  [timeKey(queue, blocks, failedMs), eightBytes(id)].join("");
 
 export class Replacements {
   /** By the id of the key's current item. */
   readonly #histories = new Map<number, History>();
-  /**
-   * The histories of the failing keys, by the time of the failure. A key stays here while its item
-   * is dead, because a finding that ends at every death would never last long enough for an alert.
-   */
+  /** The histories of the failing keys whose items are not dead, by the time of the failure. */
   readonly #failing = new KeyMap<History>();
 
   /**
    * Returns whether the key is failing. `next` must not be stored yet, unless it is the successor
    * of the claimed item `prev`.
    */
-  carry({ prev, next, delayMs, nowMs }: Replacement, maxAttempts: number): boolean {
+  carry({ prev, next, delayMs, nowMs }: Replacement, settings: QueueSettings): boolean {
+    const { maxAttempts, blockOnDead } = settings;
     const before = this.#histories.get(prev.id) ?? NO_HISTORY;
     const sinceMs = this.waitingSinceMs(prev) ?? nowMs - before.waitedMs;
     const waitedMs = prev.token > 0 ? this.waitedMs(next) : carriedMs(nowMs - sinceMs, delayMs);
@@ -51,7 +61,8 @@ export class Replacements {
     if (waitedMs === 0 && failures === 0) return false;
 
     const failedMs = prev.attempt === 0 ? before.failedMs : prev.sinceMs;
-    const history = { id: next.id, waitedMs, failures, failedMs };
+    const blocks = blockOnDead && next.group !== "";
+    const history = { id: next.id, waitedMs, failures, failedMs, blocks };
     this.#histories.set(next.id, history);
     const isFailing = failures + next.attempt >= maxAttempts && failures > 0;
     if (isFailing) this.#failing.set(failingKey(next.queue, history), history);
@@ -64,15 +75,10 @@ export class Replacements {
     if (prev === null || history === undefined) return;
 
     if (item !== null && item.token > 0) history.waitedMs = 0;
-    // A requeued item starts afresh.
-    if (item === null || prev.dead) this.forget(prev);
-  }
-
-  forget(item: QueueItem): void {
-    const history = this.#historyOf(item);
-    if (history === undefined) return;
-    this.#failing.delete(failingKey(item.queue, history));
-    this.#histories.delete(item.id);
+    // A dead item is reported itself, and `carry` needs no history to know that it has failed.
+    if (item !== null && !item.dead) return;
+    this.#failing.delete(failingKey(prev.queue, history));
+    this.#histories.delete(prev.id);
   }
 
   #historyOf({ id }: QueueItem): History | undefined {
@@ -91,8 +97,9 @@ export class Replacements {
   }
 
   /** Returns null unless a failing key of the queue has failed after `afterMs`. */
-  failingKeys(queue: number, afterMs: number): FailingKeys | null {
-    const [from, to] = [itemKey(queue, Math.max(0, afterMs)), itemKey(queue + 1, 0)];
+  failingKeys(queue: number, blocks: boolean, afterMs: number): FailingKeys | null {
+    const from = timeKey(queue, blocks, Math.max(0, afterMs));
+    const to = timeKey(queue + 1, blocks, 0);
     let found: FailingKeys | null = null;
     this.#failing.scanBackward(from, to, (_key, { id }) => {
       found = { count: this.#failing.count(from, to), id };

@@ -76,7 +76,7 @@ describe.each([
     expect(warnings()).toEqual([]);
     everyMinute(1, failAndPush);
     const cause = expect.stringMatching(/1 dedupe key keep failing.*HTTP 401/);
-    expect(warnings()).toMatchObject([{ code: "backlog-old", cause }]);
+    expect(warnings()).toMatchObject([{ code: "dead-items", cause }]);
     t.do("queue.ack", claim());
     push();
     everyMinute(2, failAndPush);
@@ -101,13 +101,9 @@ test("a key that is marked as dead is reported through a push, for a day", () =>
   push();
   die();
   push();
-  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  expect(warnings()).toMatchObject([{ code: "dead-items" }]);
   die();
-  expect(
-    warnings()
-      .map(({ code }) => code)
-      .sort(),
-  ).toEqual(["backlog-old", "dead-items"]);
+  expect(warnings()).toMatchObject([{ code: "dead-items", affectedCount: 1 }]);
   t.do("queue.requeue", { name });
   push({ dedupeMode: "replace" });
   expect(warnings()).toEqual([]);
@@ -119,7 +115,7 @@ test("a key that is marked as dead is reported through a push, for a day", () =>
   const { items } = t.do("queue.items", { name });
   expect(items.map(({ superseded }) => superseded)).toEqual([true, undefined]);
   t.do("queue.nack", { ...claimed, outcome: "dead" });
-  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  expect(warnings()).toMatchObject([{ code: "dead-items" }]);
   t.pass(1_441 * MINUTE);
   expect(warnings()).toEqual([]);
 });
@@ -146,7 +142,7 @@ test("a cancelled run is listed as superseded", () => {
   expect(t.do("queue.items", { name }).items).toMatchObject([{ superseded: true }]);
 });
 
-test("a queue has one finding about its late and its failing keys", () => {
+test("a late item does not hide a failing key", () => {
   const { t, push, claim, declare, warnings } = begin("latest");
   declare();
   push();
@@ -154,7 +150,95 @@ test("a queue has one finding about its late and its failing keys", () => {
   push();
   t.do("queue.nack", { ...claim(), delayMs: 10 * MINUTE });
   t.pass(6 * MINUTE);
-  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }, { code: "dead-items" }]);
+});
+
+describe.each([
+  ["dead-items", false, "g"],
+  ["dead-items", true, ""],
+  ["dead-item-blocks", true, "g"],
+])("%s (blockOnDead: %s, group: '%s')", (code, blockOnDead, group) => {
+  function failing() {
+    const { t, claim, warnings, ...rest } = begin("latest");
+    const push = (more = {}) => rest.push({ ...(group === "" ? {} : { group }), ...more });
+    const fail = (outcome: "retry" | "dead") => t.do("queue.nack", { ...claim(), outcome });
+    t.do("queue.configure", { name, blockOnDead });
+    push();
+    fail("dead");
+    return { t, push, claim, fail, warnings };
+  }
+
+  test.each(["success", "cancellation"])("a failing key is one problem until its %s", end => {
+    const { t, push, claim, fail, warnings } = failing();
+    const steps = [
+      push,
+      () => fail("retry"),
+      () => fail("dead"),
+      push,
+      () => {
+        const claimed = claim();
+        push();
+        t.do("queue.nack", { ...claimed, outcome: "dead" });
+      },
+      () => t.do("queue.configure", { name, paused: true }),
+      () => t.do("queue.configure", { name, paused: false }),
+    ];
+    for (const step of steps) {
+      step();
+      expect(warnings()).toMatchObject([{ code, affectedCount: 1 }]);
+    }
+
+    if (end === "success") t.do("queue.ack", claim());
+    else t.do("queue.cancel", { name, dedupeKey: "k" });
+    expect(warnings()).toEqual([]);
+  });
+
+  test("a failing key and a dead item share one warning, even if that item is old", () => {
+    const { t, push, fail, warnings } = failing();
+    t.pass(1_441 * MINUTE);
+    const other = { dedupeKey: "other", ...(group === "" ? {} : { group: "h" }) };
+    push(other);
+    fail("dead");
+    push(other);
+    const text = expect.stringMatching(/failed.*1 dedupe key keep failing/);
+    const affectedCount = code === "dead-items" ? 1 : 2;
+    expect(warnings()).toMatchObject([{ code, cause: text, details: text, affectedCount }]);
+  });
+});
+
+test("keys that fail twice before each success are quiet for a week", () => {
+  const { t, push, claim, warnings } = begin("latest");
+  t.do("queue.configure", { name, blockOnDead: true });
+  for (let day = 0; day < 7; day++) {
+    for (const key of [{}, { dedupeKey: "grouped", group: "g" }]) {
+      push(key);
+      t.do("queue.nack", claim());
+      push(key);
+      t.pass(MINUTE);
+      const claimed = claim();
+      push(key);
+      t.do("queue.nack", claimed);
+      expect(warnings()).toEqual([]);
+      t.pass(MINUTE);
+      t.do("queue.ack", claim());
+    }
+    t.pass(1_440 * MINUTE);
+  }
+  expect([t.pastWarnings(), t.do("queue.items", { name }).items]).toEqual([[], []]);
+});
+
+test("the success of a revived low item is an advance of the low backlog", () => {
+  const { t, push, claim, declare, warnings } = begin("latest");
+  const low = { labels: { level: "low" }, group: "g" };
+  t.do("queue.configure", { name, blockOnDead: true });
+  declare();
+  push(low);
+  push({ ...low, dedupeKey: "next" });
+  t.do("queue.nack", { ...claim(), outcome: "dead" });
+  t.pass(6 * MINUTE);
+  push(low);
+  t.do("queue.ack", claim());
+  expect(warnings()).toEqual([]);
 });
 
 test("a long postponement ends the key's wait", () => {
