@@ -337,4 +337,6 @@ export const SINCE = {
   retryAfterLogin: 12,
   /** A dead item that blocks its group takes the value of a `latest` push, and keeps its place. */
   revivedBlockers: 12,
+  /** A successor takes the place of a superseded item whose death would block its group. */
+  successorOfBlocker: 12,
 } as const;

@@ -105,6 +105,43 @@ describe.each([
     expect(q.claim(1)).toBe("ay");
   });
 
+  describe("a push during the last attempt", () => {
+    function superseded(more = {}, format?: number): Queue {
+      const q = new Queue(reloads, {}, format);
+      q.configure({ blockOnDead: true, maxAttempts: 1 });
+      q.push("a1/g", LATEST);
+      q.push("ax/g");
+      q.claim();
+      q.push("a2/g", { ...LATEST, ...more });
+      return q;
+    }
+
+    it.each([{}, { delayMs: 5_000 }])("with %j takes the place of the failed item", more => {
+      const q = superseded(more);
+      const { id } = found(q);
+      q.nack("a1", "retry");
+      expect([q.values(), q.claim(), found(q)]).toMatchObject(["ax a2", "a2", { id, attempt: 1 }]);
+      q.ack("a2");
+      expect(q.claim()).toBe("ax");
+    });
+
+    it("takes the place of an item whose worker crashes", () => {
+      const q = superseded();
+      q.run({ kind: "lease.revoke", lease: "a" });
+      q.run({ kind: "lease.grant", lease: "a", ttlMs: 600_000, owner: "", labels: {} });
+      expect(q.claim()).toBe("a2");
+    });
+
+    it.each([
+      ["for a future time", { atMs: 1_700_000_001_000 }, undefined],
+      ["on the previous format", {}, SINCE.successorOfBlocker - 1],
+    ])("%s joins the end of the group", (_, more, format) => {
+      const q = superseded(more, format);
+      q.nack("a1", "dead");
+      expect(q.claim()).toBe("ax");
+    });
+  });
+
   it("a revived item does not expire", () => {
     const q = blocked(new Queue(reloads));
     q.configure({ keepDeadMs: 60_000 });

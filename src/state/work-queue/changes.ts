@@ -9,13 +9,14 @@ import { SINCE } from "../formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
 import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
-import { isInGroup, type QueueItem, withDelay } from "./item.js";
+import { isInGroup, type QueueItem, revived, withDelay } from "./item.js";
 import {
   canBeRetriedIn,
   firstDelayMs,
   handOver,
   isSuccessor,
   isSuperseded,
+  reviveInPlace,
   successorOf,
 } from "./latest.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
@@ -90,6 +91,9 @@ function retryDelayMs(
   return delayMs ?? backoffMs(settings, attempt);
 }
 
+const wouldBlock = ({ settings }: WorkQueue, { group }: QueueItem): boolean =>
+  settings.blockOnDead && group !== "";
+
 /**
  * Ends the claim on an item that was not completed. Returns the item that continues the work, or a
  * dead item. That item is not stored if it was superseded.
@@ -108,6 +112,14 @@ export function fail(
   const successor = successorOf(state, queue, item);
   if (successor !== undefined && waitMs !== null && canBeRetriedIn(state, successor, waitMs))
     return retryOrDie(state, queue, handOver(state, queue, item, successor), failed, waitMs);
+
+  // The order of a group must not depend on whether a push arrives just before or after a death.
+  const blocks =
+    waitMs === null && wouldBlock(queue, item) && state.entryFormat >= SINCE.successorOfBlocker;
+  if (successor !== undefined && blocks && canBeRetriedIn(state, successor, 0)) {
+    const dead = retryOrDie(state, queue, handOver(state, queue, item, successor), failed, null);
+    return reviveInPlace(state, queue, dead, revived(dead, state.clusterTimeMs));
+  }
 
   // The successor starts afresh, as it would after the item's death. With the item's place, a key
   // that always fails would hold up its group for as long as the pushes continue.
@@ -136,7 +148,6 @@ function retryOrDie(
   waitMs: number | null,
 ): QueueItem {
   const { clusterTimeMs: nowMs } = state;
-  const { settings } = queue;
 
   const isReturned = outcome === "return";
   const attempt = isReturned ? item.attempt - 1 : item.attempt;
@@ -147,7 +158,7 @@ function retryOrDie(
   if (item.nextIsolated !== "") releaseNextIsolated(state, item);
 
   if (waitMs === null) {
-    const blocks = settings.blockOnDead && item.group !== "";
+    const blocks = wouldBlock(queue, item);
     const dead = { ...free, dead: true, blocks };
     transition(state, queue, item, dead);
     reportBacklog(state, queue, -1, "dead");

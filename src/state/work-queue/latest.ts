@@ -12,7 +12,8 @@
  *     dead otherwise      deletes it, adds an item
  *
  * A push for a future time deletes a waiting or dead item and adds a new item, as `replace` does.
- * So does a push to another group than that of a dead item.
+ * So does a push to another group than that of a dead item. If a superseded claim is out of
+ * attempts and would block its group, the successor takes its place, and has all its attempts.
  */
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 import { isInGroup, NO_NUMBERS, type QueueItem, revived, stateOf, withPriority } from "./item.js";

@@ -172,8 +172,10 @@ export class LatestModel {
     this.#runs.delete(key);
     if (newest === undefined) return;
 
+    const staysFirst =
+      newest === work || this.#machine.state.entryFormat >= SINCE.successorOfBlocker;
     if (work.hasGroup && (outcome === "done" || outcome === "dead"))
-      this.#blocker = outcome === "dead" && this.#blockOnDead && newest === work ? key : null;
+      this.#blocker = outcome === "dead" && this.#blockOnDead && staysFirst ? key : null;
     if (outcome === "retry" || outcome === "return") {
       if (newest !== work) sometimes("a successor inherited a failed run");
       const isReturned = outcome === "return";

@@ -32,6 +32,10 @@ export const latestValues: Workload = async (me, work) => {
     end.abort();
   };
   const handle = async (item: Item<string>): Promise<void> => {
+    // A grouped item often dies at once, so that it blocks its group before it has a successor.
+    const diesAtOnce = item.group !== undefined && !work.isOver() && random.below(2) === 0;
+    if (diesAtOnce) return void (await item.nack({ outcome: "dead", error: "no use" }));
+
     await me.sleep(random.below(200));
     const dice = work.isOver() ? -1 : random.below(10);
     if (dice === 0) throw new Error(FAILURE);

@@ -80,6 +80,15 @@ export const LATEST_BUGS: readonly Bug[] = [
   },
   {
     ...common,
+    name: "latest: the successor of a blocking item joins the end of its group",
+    file: `${STATE}/changes.js`,
+    find: "canBeRetriedIn(state, successor, 0)",
+    replace: "false",
+    why: "the rest of the group runs before a value that was pushed during the last attempt",
+    by: /blocks the group/,
+  },
+  {
+    ...common,
     name: "latest: drop-keys deletes the keys of this mode",
     file: `${STATE}/drop-keys.js`,
     find: "itemKey(queue.number, 1)",
