@@ -1,7 +1,7 @@
 /**
  * Paces the read rounds and forwarded batches that overlap an unanswered one. Between nearby nodes,
- * the answer usually arrives within the interval, so reads still share few messages. Between distant
- * nodes, a read waits for at most the interval, instead of for the round trip of an earlier read.
+ * the answer usually arrives within the interval, so reads still share few messages. Between
+ * distant nodes, a read waits for at most the interval, and not for an earlier read's round trip.
  *
  * A limit on the number alone would not do. Under load, all permitted rounds would leave within
  * a few iterations, and later reads would again wait for most of a round trip.

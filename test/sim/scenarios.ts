@@ -301,8 +301,8 @@ export class StallingLeader extends Scenario {
 }
 
 /**
- * A stalling leader that keeps its newest follower, which goes on forwarding reads. If that follower
- * is a learner, or one of more than three voters, the other nodes elect a leader without the pair.
+ * A stalling leader that keeps its newest follower, which goes on forwarding reads. If that
+ * follower is a learner, or one of more than three voters, the other nodes elect another leader.
  */
 export class StallingPair extends StallingLeader {
   protected override cutOff(leader: SimNode): void {
