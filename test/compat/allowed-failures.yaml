@@ -43,11 +43,3 @@
     To obtain a cluster without labels, it connects in the moment between a new cluster's readiness
     and its choice of a log format. That moment no longer exists, so the first push has its labels
     too. A conformance scenario and test/api/session.test.ts check the announcement of a feature.
-- release: 0.11.0
-  file: test/replica/features/leases/hold-deadlines.test.ts
-  tests:
-    - "test/replica/features/leases/hold-deadlines.test.ts: an entry that was held back gets the current wall time, even if cluster time has stopped"
-  reason: internals
-  why: >-
-    It relies on group commit holding an entry back for 80 ms, whereas the limit is now 4 ms.
-    test/replica/kernel/group-commit.test.ts checks the times of an entry that was held back.
