@@ -1,7 +1,7 @@
 /**
- * Reports the keys whose items would be dead if pushes did not keep replacing them. Such a key
- * alternates between a dead and a waiting item. Both states have the same code, because a change
- * of the code would close the problem at every push.
+ * Reports the keys whose items would be dead if pushes did not keep replacing them. Once such a key
+ * has had a dead item, it keeps the code of that item's finding. The key alternates between a dead
+ * and a waiting item, and a change of the code would close the problem at every push.
  */
 import { plural } from "holdfast-protocol";
 import { failingKeysOf, type ObservedState, type WorkQueueView } from "../../../state/index.js";
@@ -9,12 +9,14 @@ import { command, type Finding, type Moment, stated } from "../findings/finding.
 import { shownError } from "../findings/words.js";
 import { RECENT_DEATH_MS } from "./times.js";
 
-/** Adds the failing keys to `dead`, which is the finding about the dead items of that `kind`. */
-export function withFailingKeys(
+const CODES = { alive: "backlog-old", blocking: "dead-item-blocks", others: "dead-items" } as const;
+
+/** Reports the failing keys of one `kind`, as part of the finding `dead` if there is one. */
+export function failingKeys(
   state: ObservedState,
   moment: Moment,
   { name, counts }: WorkQueueView,
-  { kind, dead }: { readonly kind: "blocking" | "others"; readonly dead: Finding | null },
+  { kind, dead = null }: { readonly kind: keyof typeof CODES; readonly dead?: Finding | null },
 ): Finding | null {
   const keys = failingKeysOf(state, name, kind, moment.nowMs - RECENT_DEATH_MS);
   if (keys === null) return dead;
@@ -36,7 +38,7 @@ export function withFailingKeys(
   return {
     kind: "queue",
     name,
-    code: kind === "blocking" ? "dead-item-blocks" : "dead-items",
+    code: CODES[kind],
     severity: "warning",
     ...stated(summary, details),
     waitingCount: counts.ready + counts.blocked,

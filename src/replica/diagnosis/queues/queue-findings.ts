@@ -15,7 +15,7 @@ import {
 } from "../../../state/index.js";
 import { command, type Finding, type Moment, stated } from "../findings/finding.js";
 import { groupsText, shownError, shownText, waiting } from "../findings/words.js";
-import { withFailingKeys } from "./failing-keys.js";
+import { failingKeys } from "./failing-keys.js";
 import { ofTenant, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
 import { BRIEF_MS, RECENT_DEATH_MS } from "./times.js";
@@ -55,11 +55,11 @@ export function queueFindings(
       ? withTenants(pausedQueue(state, moment, queue, tenants), tenants?.waiting.tenants)
       : null,
     fullQueue(state, moment, queue, tenants),
-    withFailingKeys(state, moment, queue, {
+    failingKeys(state, moment, queue, {
       kind: "blocking",
       dead: blocked && withTenants(blocked, tenants?.blocked),
     }),
-    withFailingKeys(state, moment, queue, {
+    failingKeys(state, moment, queue, {
       kind: "others",
       dead: others && withTenants(deadItems(state, moment, queue, others), tenants?.recentlyFailed),
     }),

@@ -13,6 +13,7 @@ import {
 import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
 import { groupsText, ownerText, waiting } from "../findings/words.js";
+import { failingKeys } from "./failing-keys.js";
 import { oldBacklog } from "./old-backlog.js";
 import { ofTenant, outcomesOf, outcomesText, quoted } from "./tenant-claims.js";
 import { withTenants } from "./tenant-findings.js";
@@ -47,7 +48,10 @@ export function workerFindings(
   const slow =
     withoutWorker(state, moment, queue, tenants) ??
     oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
-  return [stuck, slow].filter(one => one !== null);
+  // A queue has at most one finding of each code.
+  const failing =
+    slow?.code === "backlog-old" ? null : failingKeys(state, moment, queue, { kind: "alive" });
+  return [stuck, slow, failing].filter(one => one !== null);
 }
 
 /** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */

@@ -129,7 +129,7 @@ export class QueueObservations implements QueueObserver {
   itemReplaced(queue: WorkQueue, prev: QueueItem, next: QueueItem, delayMs: number): void {
     if (next.id !== prev.id) this.#replacedId = prev.id;
     const replacement = { prev, next, delayMs, nowMs: this.#nowMs() };
-    const isFailing = this.replacements.carry(replacement, queue.settings);
+    const isFailing = this.replacements.carry(replacement, queue.settings.maxAttempts);
     if (isFailing && prev.error !== "") this.ofQueue(queue).keyError = prev.error;
     this.retryWaits.carry(replacement);
   }

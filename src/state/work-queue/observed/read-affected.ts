@@ -1,6 +1,6 @@
 /** Reads how many items and groups a queue's problems affect. No read scans the items. */
 import type { ObservedState } from "../../observed-state.js";
-import type { FailingKeys } from "./replacements.js";
+import type { FailingKeys, FailingKind } from "./replacements.js";
 import { NO_RETRIES, type Retries } from "./retry-counts.js";
 import type { WaitCount } from "./waits.js";
 
@@ -25,19 +25,16 @@ export function retriesOf(
   return queue === undefined ? NO_RETRIES : observed.retryCounts.ofQueue(queue.number);
 }
 
-/**
- * Returns null unless a key that keeps failing through its replacements has failed after a time.
- * `kind` says whether the keys' items would block their groups if they died.
- */
+/** Returns null unless a key that keeps failing through its replacements has failed after a time. */
 export function failingKeysOf(
   { observed, workQueues }: ObservedState,
   name: string,
-  kind: "blocking" | "others",
+  kind: FailingKind,
   afterMs: number,
 ): (FailingKeys & { readonly error: string }) | null {
   const queue = workQueues.get(name);
   if (queue === undefined) return null;
-  const keys = observed.replacements.failingKeys(queue.number, kind === "blocking", afterMs);
+  const keys = observed.replacements.failingKeys(queue.number, kind, afterMs);
   return keys && { ...keys, error: observed.ofQueue(queue).keyError };
 }
 

@@ -5,8 +5,10 @@
 import { KeyMap } from "../../kv/key-map.js";
 import { eightBytes } from "../../kv/number-key.js";
 import { itemKey, type QueueItem } from "../item.js";
-import type { QueueSettings } from "../settings.js";
 import { carriedMs, type Replacement, waitingSinceMs } from "./waits.js";
+
+/** How the key's last dead item was reported, or `alive` if pushes have prevented every death. */
+export type FailingKind = "alive" | "blocking" | "others";
 
 interface History {
   readonly id: number;
@@ -15,8 +17,7 @@ interface History {
   /** The failed attempts that the item's own `attempt` does not include. */
   readonly failures: number;
   readonly failedMs: number;
-  /** Whether the item would block its group if it died. */
-  readonly blocks: boolean;
+  readonly kind: FailingKind;
 }
 
 const NO_HISTORY: Readonly<History> = {
@@ -24,7 +25,7 @@ const NO_HISTORY: Readonly<History> = {
   waitedMs: 0,
   failures: 0,
   failedMs: 0,
-  blocks: false,
+  kind: "alive",
 };
 
 /** The keys that have failed as often as a dead item, without a success in between. */
@@ -34,11 +35,11 @@ export interface FailingKeys {
   readonly id: number;
 }
 
-const timeKey = (queue: number, blocks: boolean, ms: number): string =>
-  (blocks ? "b" : "d") + itemKey(queue, ms);
+const timeKey = (queue: number, kind: FailingKind, ms: number): string =>
+  kind.charAt(0) + itemKey(queue, ms);
 
-const failingKey = (queue: number, { blocks, failedMs, id }: History): string =>
-  [timeKey(queue, blocks, failedMs), eightBytes(id)].join("");
+const failingKey = (queue: number, { kind, failedMs, id }: History): string =>
+  [timeKey(queue, kind, failedMs), eightBytes(id)].join("");
 
 export class Replacements {
   /** By the id of the key's current item. */
@@ -50,8 +51,7 @@ export class Replacements {
    * Returns whether the key is failing. `next` must not be stored yet, unless it is the successor
    * of the claimed item `prev`.
    */
-  carry({ prev, next, delayMs, nowMs }: Replacement, settings: QueueSettings): boolean {
-    const { maxAttempts, blockOnDead } = settings;
+  carry({ prev, next, delayMs, nowMs }: Replacement, maxAttempts: number): boolean {
     const before = this.#histories.get(prev.id) ?? NO_HISTORY;
     const sinceMs = this.waitingSinceMs(prev) ?? nowMs - before.waitedMs;
     const waitedMs = prev.token > 0 ? this.waitedMs(next) : carriedMs(nowMs - sinceMs, delayMs);
@@ -61,8 +61,10 @@ export class Replacements {
     if (waitedMs === 0 && failures === 0) return false;
 
     const failedMs = prev.attempt === 0 ? before.failedMs : prev.sinceMs;
-    const blocks = blockOnDead && next.group !== "";
-    const history = { id: next.id, waitedMs, failures, failedMs, blocks };
+    // A superseded claim that runs out of attempts is deleted, and was never stored as dead.
+    const wasDead = prev.dead && prev.token === 0;
+    const kind = !wasDead ? before.kind : prev.blocks ? "blocking" : "others";
+    const history: History = { id: next.id, waitedMs, failures, failedMs, kind };
     this.#histories.set(next.id, history);
     const isFailing = failures + next.attempt >= maxAttempts && failures > 0;
     if (isFailing) this.#failing.set(failingKey(next.queue, history), history);
@@ -97,9 +99,9 @@ export class Replacements {
   }
 
   /** Returns null unless a failing key of the queue has failed after `afterMs`. */
-  failingKeys(queue: number, blocks: boolean, afterMs: number): FailingKeys | null {
-    const from = timeKey(queue, blocks, Math.max(0, afterMs));
-    const to = timeKey(queue + 1, blocks, 0);
+  failingKeys(queue: number, kind: FailingKind, afterMs: number): FailingKeys | null {
+    const from = timeKey(queue, kind, Math.max(0, afterMs));
+    const to = timeKey(queue + 1, kind, 0);
     let found: FailingKeys | null = null;
     this.#failing.scanBackward(from, to, (_key, { id }) => {
       found = { count: this.#failing.count(from, to), id };

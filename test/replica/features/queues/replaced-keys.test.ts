@@ -76,7 +76,9 @@ describe.each([
     expect(warnings()).toEqual([]);
     everyMinute(1, failAndPush);
     const cause = expect.stringMatching(/1 dedupe key keep failing.*HTTP 401/);
-    expect(warnings()).toMatchObject([{ code: "dead-items", cause }]);
+    // Only the mode `latest` passes on its attempts, and lets the item die.
+    const code = mode === "latest" ? "dead-items" : "backlog-old";
+    expect(warnings()).toMatchObject([{ code, cause }]);
     t.do("queue.ack", claim());
     push();
     everyMinute(2, failAndPush);
@@ -115,7 +117,7 @@ test("a key that is marked as dead is reported through a push, for a day", () =>
   const { items } = t.do("queue.items", { name });
   expect(items.map(({ superseded }) => superseded)).toEqual([true, undefined]);
   t.do("queue.nack", { ...claimed, outcome: "dead" });
-  expect(warnings()).toMatchObject([{ code: "dead-items" }]);
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
   t.pass(1_441 * MINUTE);
   expect(warnings()).toEqual([]);
 });
@@ -142,7 +144,19 @@ test("a cancelled run is listed as superseded", () => {
   expect(t.do("queue.items", { name }).items).toMatchObject([{ superseded: true }]);
 });
 
-test("a late item does not hide a failing key", () => {
+test("a queue has one finding about its late and its failing keys", () => {
+  const { t, push, claim, declare, warnings } = begin("latest");
+  declare();
+  push();
+  const claimed = claim();
+  push();
+  t.do("queue.nack", { ...claimed, outcome: "dead" });
+  t.do("queue.nack", { ...claim(), delayMs: 10 * MINUTE });
+  t.pass(6 * MINUTE);
+  expect(warnings()).toMatchObject([{ code: "backlog-old" }]);
+});
+
+test("a late item does not hide a key that has died", () => {
   const { t, push, claim, declare, warnings } = begin("latest");
   declare();
   push();
