@@ -41,6 +41,8 @@ export interface RequestEnd {
   readonly progress?: string;
   /** Set if a holder with a note had been asked to release the lock. */
   readonly wasAsked?: true;
+  /** Set if a holder with a note published a value, as the leader of an election does. */
+  readonly hasValue?: true;
   /** Who broke the lock, if it was broken. */
   readonly blame?: Blame;
   /** Set if the lock was broken because its user lost the permission for it. */

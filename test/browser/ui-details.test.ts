@@ -47,6 +47,15 @@ afterAll(async () => {
   await cluster?.close();
 });
 
+test("a previous leader shows its error", async () => {
+  const term = hf.election("relay").runWhileLeading("web1", () => {
+    throw new Error("no <b>login");
+  });
+  await expect(term).rejects.toThrow("login");
+  await open("?lock=relay");
+  await shows(".tenures .bad", "failed (no <b>login)");
+});
+
 test("an item shows its whole value, attempts and last error, and can be deleted", async () => {
   const queue = hf.queue("mails");
   const { id } = await queue.push({ body: "x".repeat(30_000), end: "<b>" }, { group: "c12" });

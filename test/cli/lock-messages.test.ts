@@ -124,6 +124,13 @@ test("a release during a pending break is shown with the break's sender and reas
   );
 });
 
+test("a leader's error is shown below its term, and a repeated error only once", () => {
+  const term = { key: "x/1", token: 1, lease: "1", reason: "released", heldMs: 0, sinceMs: 0 };
+  const failed = { ...term, error: "no\u001b login" };
+  const text = describeLock(info({ recent: [failed, failed, term] }), null);
+  expect(text).toMatch(/released\n +error: no\? login\n.*released\n +error: the same\n.*released$/);
+});
+
 describe("the holder that was asked to release is named", () => {
   const past = (more: Partial<Transition>): Transition => ({
     key: "x/1",

@@ -18,7 +18,7 @@ import { EXIT } from "../output/exit-codes.js";
 import { describeQuiet, holderName, isInLockDelay } from "../output/holders.js";
 import { describeLookalike } from "../output/lookalikes.js";
 import { isSequencedIn, keySections } from "../output/related-keys.js";
-import { printable, table, tableRows, terminalColumns } from "../output/table.js";
+import { printable, tableRows, terminalColumns } from "../output/table.js";
 import { painted, wrap } from "../output/terminal.js";
 import { action, clusterCommand } from "../program.js";
 import { describeRuns, runsOf } from "./held-runs.js";
@@ -184,16 +184,23 @@ export function describeEnd(end: Pick<Transition, "reason" | "by" | "why" | "pen
 
 function describePast({ recent }: LockInfo): string {
   if (recent.length === 0) return "";
-  const rows = recent
-    .slice(0, SHOWN)
-    .map(past => [
-      `${formatDuration(past.sinceMs)} ago`,
-      String(past.token),
-      formatDuration(past.heldMs),
-      past.owner ?? "",
-      describeEnd(past),
-    ]);
-  return `\n\n${table(["ENDED", "TOKEN", "HELD FOR", "OWNER", "REASON"], rows, { isWhole: true })}`;
+  const shown = recent.slice(0, SHOWN);
+  const rows = shown.map(past => [
+    `${formatDuration(past.sinceMs)} ago`,
+    String(past.token),
+    formatDuration(past.heldMs),
+    past.owner ?? "",
+    describeEnd(past),
+  ]);
+  const head = ["ENDED", "TOKEN", "HELD FOR", "OWNER", "REASON"];
+  const [first = "", ...lines] = tableRows(head, rows, { isWhole: true });
+  const withErrors = lines.flatMap((line, at) => {
+    const error = shown[at]?.error;
+    if (error === undefined) return [line];
+    const text = at > 0 && error === shown[at - 1]?.error ? "the same" : printable(error);
+    return [line, wrap(`error: ${text}`, terminalColumns(), REMARK_INDENT)];
+  });
+  return `\n\n${[first, ...withErrors].join("\n")}`;
 }
 
 function describeIgnored({ ignored: all, relatedKeys = {} }: InspectedLock): string {

@@ -178,6 +178,9 @@ const Transition = record({
       "Present if the grant was released or revoked while a break was pending.",
     ),
   ),
+  error: Type.Optional(
+    remark("The error that an election's leader reported, if this node remembers it."),
+  ),
   heldMs: count("How long the lock was held."),
   sinceMs: count("How long ago the grant ended, in cluster time."),
 });

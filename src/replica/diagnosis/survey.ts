@@ -184,6 +184,7 @@ export function* takeSurvey(input: SurveyInput): Generator<void, Survey, undefin
   yield* locks(input, all);
   const cycles = yield* deadlocks(input, all);
   yield* permanentLocks(input, all);
+  yield* failingElections(input, all);
   const silent = new Map(input.silent.map(one => [one.lease, one]));
   const sets = yield* partitionSets(input, all, silent);
   yield* workers(input, all);
@@ -313,6 +314,16 @@ function* permanentLocks({ machine, moment }: SurveyInput, all: Collected) {
       all.add(missingHolder(state, moment, facts) ?? crashLoop(state, moment, facts));
     }
     if (from !== null) yield;
+  }
+}
+
+function* failingElections({ machine, moment }: SurveyInput, all: Collected) {
+  let seen = 0;
+  for (const name of moment.failures?.failingElections(moment.nowMs) ?? []) {
+    if (++seen % LOCKS_A_STEP === 0) yield;
+    const { state } = machine();
+    if (state.expectations.lock.get(name)?.permanent !== true)
+      all.add(crashLoop(state, moment, lockFacts(state, name)));
   }
 }
 

@@ -19,7 +19,7 @@ import {
 } from "../../state/index.js";
 import type { LastKeepAlive } from "../features/leases/lease-clock.js";
 import type { Moment, Sees } from "./findings/finding.js";
-import { ownerText, shownError, shownText, waitersText } from "./findings/words.js";
+import { ownerText, shownError, shownNote, shownText, waitersText } from "./findings/words.js";
 import { isElection, waitOf } from "./locks/lock-findings.js";
 import { levelsText } from "./queues/priority-texts.js";
 import type { Workers } from "./survey.js";
@@ -75,10 +75,12 @@ export function lockUse(
   }
   const [last] = recent;
   if (last === undefined && waiterCount === 0 && (expected ?? usual) === undefined) return null;
+  const error = last && moment.failures?.errorOf(name, last.token);
+  const failed = error ? ` after the error "${shownNote(moment.bytes, error)}"` : "";
   const before =
     last === undefined
       ? ""
-      : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${endText(moment, last)})`;
+      : `; ${ownerText(moment.bytes, last.owner, last.lease)} held it until ${formatDuration(moment.nowMs - last.endedMs)} ago (${endText(moment, last)}${failed})`;
   return use(`It is free${before}.${waits}${otherNamesText(state, moment, facts, sees)}`);
 }
 

@@ -264,6 +264,7 @@ function reportEnd(
           progress: extra.progress,
           progressAfterMs: extra.progressMs - since.ms,
           ...(extra.asked === null ? {} : { wasAsked: true as const }),
+          ...(record.value === "" ? {} : { hasValue: true as const }),
         };
   const reported: RequestEnd =
     removal.cause === "broken" ? { ...end, ...withoutCause(removal) } : end;

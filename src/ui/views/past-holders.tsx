@@ -44,10 +44,14 @@ function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
   }));
   const past = recent
     .slice(0, MAX_SHOWN)
-    .map(({ key, owner, reason, pendingBreak, heldMs, sinceMs, ...said }) => {
+    .map(({ key, owner, reason, pendingBreak, error, heldMs, sinceMs, ...said }) => {
       const [ended, usual] = ENDS[reason];
-      const [text, color] = pendingBreak ? [`${ended} before a break`, "warn"] : [ended, usual];
-      const { by, why } = pendingBreak ?? said;
+      const [text, color] = pendingBreak
+        ? [`${ended} before a break`, "warn"]
+        : error === undefined || usual !== "ok"
+          ? [ended, usual]
+          : ["failed", "bad"];
+      const { by, why = error } = pendingBreak ?? said;
       const who = by === undefined ? "" : ` by ${shown(by)}`;
       const because = why === undefined || why.length === 0 ? "" : ` (${shown(why)})`;
       return {

@@ -11,15 +11,19 @@ export class Situation {
   readonly s: Cluster;
   #routine = { ms: HOUR, step: (): unknown => null };
 
-  constructor(options: Partial<ReplicaOptions> = {}) {
+  /** A situation that lasts for days is several times faster with one node. */
+  constructor(
+    options: Partial<ReplicaOptions> = {},
+    readonly nodes = 3,
+  ) {
     // Ticks are what makes virtual time expensive, so they are 250 times rarer than usual.
     const limits = { tickMs: 5_000, maxLeaseGapMs: 5_000, proposalTimeoutMs: MINUTE };
-    this.s = new Cluster(3, limits, {}, undefined, options);
+    this.s = new Cluster(nodes, limits, {}, undefined, options);
     this.pass(MINUTE);
   }
 
   do<Name extends OperationName>(operation: Name, params: ParamsOf<Name>): ResultOf<Name> {
-    return this.s.result(this.s.client(3).call(operation, params));
+    return this.s.result(this.s.client(this.nodes).call(operation, params));
   }
 
   pass(ms: number): void {
@@ -41,7 +45,7 @@ export class Situation {
   }
 
   wait(name: string, lease = this.alive("waiter")): void {
-    this.s.client(3).call("lock.acquire", { name, lease, waitMs: -1 });
+    this.s.client(this.nodes).call("lock.acquire", { name, lease, waitMs: -1 });
     this.pass(10);
   }
 

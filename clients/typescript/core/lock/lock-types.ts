@@ -301,6 +301,8 @@ export interface Transition {
   readonly why?: string;
   /** Present if the grant was released or revoked while a break was pending. */
   readonly pendingBreak?: { readonly by?: string; readonly why?: string };
+  /** The error that an election's leader reported, if the node remembers it. */
+  readonly error?: string;
   /** How long the lock was held. */
   readonly heldMs: number;
   /** How long ago the grant ended. */

@@ -1,6 +1,7 @@
 /**
  * Observes what the diagnosis needs to know about ended grants, and what the state does not keep:
- * the failed terms of permanent locks, and the attempts of jobs that reported progress.
+ * the failed terms of permanent locks and elections, and the attempts of jobs that reported
+ * progress.
  */
 import { holdErrorIn, jobOfLock } from "holdfast-protocol";
 import {
@@ -29,7 +30,7 @@ const RECOVERED_MS = 180_000;
 const MAX_GAP_MS = 600_000;
 export const MAX_OBSERVED = 10_000;
 
-/** Consecutive terms of a permanent lock that have failed. All times are cluster times. */
+/** Consecutive terms of a lock that have failed. All times are cluster times. */
 export interface FailedTerms {
   readonly count: number;
   /**
@@ -50,12 +51,19 @@ type Note = NoteChange["before"];
 
 export class FailureSeries {
   readonly #terms = new Map<string, FailedTerms>();
+  /**
+   * The series of elections, whether or not they are declared. Terms of any length are normal for
+   * an undeclared election, so only a reported error shows a failure.
+   */
+  readonly #elections = new Map<string, FailedTerms>();
+  /** The errors that leaders have reported, by token. */
+  readonly #errors = new Map<number, { readonly name: string; readonly error: string }>();
   readonly #progressedAttempts = new Set<number>();
   /** The last note that counted as progress, by lock. */
   readonly #notes = new Map<string, string>();
   /** The locks whose last holder ended at the same note as its predecessor. */
   readonly #stalled = new Set<string>();
-  /** The last different notes that the holders of permanent locks have replaced, by grant. */
+  /** The last different notes that leaders and permanent holders have replaced, by grant. */
   readonly #replaced = new Map<string, readonly Note[]>();
 
   /**
@@ -76,13 +84,32 @@ export class FailureSeries {
     return this.#terms.get(lock);
   }
 
+  /** Nothing says that an election should continue, so a series without new terms is over. */
+  failedElection(name: string, nowMs: number): FailedTerms | undefined {
+    const terms = this.#elections.get(name);
+    return terms !== undefined && nowMs - terms.lastEndMs <= MAX_GAP_MS ? terms : undefined;
+  }
+
+  /** Returns the names for which `failedElection` returns a series. */
+  failingElections(nowMs: number): string[] {
+    return [...this.#elections.keys()].filter(name => this.failedElection(name, nowMs));
+  }
+
+  /** Returns the error with which the leader of an election has ended its term. */
+  errorOf(name: string, token: number): string | undefined {
+    const found = this.#errors.get(token);
+    // Requests that one transaction has created share their token.
+    return found?.name === name ? found.error : undefined;
+  }
+
   /** Whether the ended attempt of a job with this token had reported progress. */
   hasProgressed(token: number): boolean {
     return this.#progressedAttempts.has(token);
   }
 
   noteReplaced(state: ReadonlyState, { name, key, before }: NoteChange): void {
-    if (expectationOf(state, "lock", name)?.permanent !== true) return;
+    const hasValue = (state.kv.get(key)?.value ?? "") !== "";
+    if (!hasValue && expectationOf(state, "lock", name)?.permanent !== true) return;
     dropOldest(this.#replaced.set(key, withNote(this.#replaced.get(key) ?? [], before)));
   }
 
@@ -99,16 +126,23 @@ export class FailureSeries {
     if (hasProgressed) dropOldest(this.#notes.set(name, progress));
     if (hasProgressed && jobOfLock(name) !== null)
       dropOldest(this.#progressedAttempts.add(end.token));
+
+    const isLeadersError = error !== null && end.hasValue === true;
+    if (isLeadersError) dropOldest(this.#errors.set(end.token, { name, error }));
+    if (isLeadersError && !hasProgressed && end.wasAsked !== true && end.heldMs < RECOVERED_MS)
+      addTerm(this.#elections, end, error, state.clusterTimeMs);
+    else this.#elections.delete(name);
+
     if (expectationOf(state, "lock", name)?.permanent !== true) return;
-    const before = this.#terms.get(name);
-    this.#terms.delete(name);
     if (!hasProgressed && hasFailed(state, end, error))
-      dropOldest(this.#terms.set(name, { ...extended(before, end, state.clusterTimeMs), error }));
+      addTerm(this.#terms, end, error, state.clusterTimeMs);
+    else this.#terms.delete(name);
   }
 
   /** An installed snapshot may hide the end of a series. */
   restored(): void {
     this.#terms.clear();
+    this.#elections.clear();
   }
 }
 
@@ -121,7 +155,7 @@ function withNote(notes: readonly Note[], note: Note): readonly Note[] {
   return [...notes.filter(one => one.progress !== progress).slice(-REMEMBERED_NOTES), note];
 }
 
-function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
+export function dropOldest<Key>(table: Map<Key, unknown> | Set<Key>): void {
   if (table.size > MAX_OBSERVED) table.delete(table.keys().next().value as Key);
 }
 
@@ -137,6 +171,18 @@ function hasFailed(state: ReadonlyState, end: RequestEnd, error: string | null):
   if (heldMs < SHORT_TERM_MS && (queue?.reportedWaiters ?? 0) === 0) return true;
   const earlier = queue?.recent().slice(1) ?? [];
   return !earlier.some(one => one.lease === lease);
+}
+
+function addTerm(
+  series: Map<string, FailedTerms>,
+  end: RequestEnd,
+  error: string | null,
+  nowMs: number,
+): void {
+  const terms = { ...extended(series.get(end.name), end, nowMs), error };
+  // The deletion moves the name to the end, so that a full table drops the stalest series.
+  series.delete(end.name);
+  dropOldest(series.set(end.name, terms));
 }
 
 function extended(

@@ -176,7 +176,10 @@ export const inspect: Handler<"lock.inspect"> = (call, params) => {
         holderCount: queue.holderCount,
         waiters: holdersOf(core, queue.waiters, lastKeepAlives),
         waiterCount: queue.waiterCount,
-        recent: queue.recent.map(past => transitionOf(past, now)),
+        recent: queue.recent.map(past => ({
+          ...transitionOf(past, now),
+          ...given({ error: core.activity.failures.errorOf(name, past.token) }),
+        })),
         ignored,
         ...given({ relatedKeys: withRemainingTtls(related, lastKeepAlives) }),
         ...(quietForMs === 0 ? {} : { quietForMs }),
