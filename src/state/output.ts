@@ -174,6 +174,8 @@ export interface MachineOutput {
   grantEnded(end: RequestEnd): void;
   /** A request left its queue without having been granted. */
   waitEnded(end: RequestEnd): void;
+  /** A request that does not wait was rejected. Called for each of its names, even a free one. */
+  tryFailed?(name: string): void;
   /** The number of requests that wait for this lock has changed. */
   waitersChanged(name: string, before: number, after: number): void;
   yieldAsked(ask: YieldAsk): void;

@@ -13,8 +13,7 @@ import { SINCE, type StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { RejectedLogins } from "../features/access/rejected-logins.js";
-import type { FailureSeries } from "../features/activity/failure-series.js";
-import type { Minutes } from "../features/activity/minutes.js";
+import type { Activity } from "../features/activity/activity.js";
 import type { FleetLoad } from "../features/leases/fleet-load.js";
 import type { LastKeepAlives, SilentLease } from "../features/leases/last-keepalives.js";
 import { StandbyWatch } from "../features/monitoring/standby-watch.js";
@@ -97,7 +96,7 @@ interface DiagnosisCore {
   readonly fleet: FleetLoad;
   readonly workerRecords: WorkerRecords;
   readonly tenantHints: TenantHints;
-  readonly activity: { readonly failures: FailureSeries; readonly queues: Minutes };
+  readonly activity: Pick<Activity, "failures" | "tries" | "queues">;
   readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   readonly gate: { run(action: () => void): void };
   readonly limits: { readonly electionTimeoutMs: number };
@@ -236,9 +235,9 @@ export class Diagnosis {
     const times = { nowMs: clusterTime.estimateMs(), wallMs: wall.nowMs() };
     const workersOf = (queue: string): RecentWorker[] =>
       recentWorkers(this.#core.workerRecords, this.#core.machine.state, queue, times.nowMs);
-    const { failures } = this.#core.activity;
+    const { failures, tries } = this.#core.activity;
     const zoneConflicts = this.#zoneConflicts;
-    return { bytes, ...times, isQuiet, failures, zoneConflicts, workersOf, tenantHints };
+    return { bytes, ...times, isQuiet, failures, tries, zoneConflicts, workersOf, tenantHints };
   }
 
   /** The current state of the members, with the reports from the last survey. */

@@ -22,7 +22,10 @@ export function applyAcquire(state: ReplicatedState, command: AcquireCommand): C
   const refused = checkAcquire(state, command, names);
   if (refused !== null) return refused;
   const isFree = holdAtOnce(state, command, names);
-  if (!isFree && !command.wait) return lockHeld(state, names);
+  if (!isFree && !command.wait) {
+    for (const name of names) state.applying.out.tryFailed?.(name);
+    return lockHeld(state, names);
+  }
   const deadlock = checkDeadlock(state, command, names, isFree);
   if (deadlock !== null) return deadlock;
   const { permits = 0 } = command;

@@ -1,6 +1,7 @@
 /** A finding, and how findings are ordered. */
 import type { ResultOf } from "holdfast-protocol";
 import type { Bytes } from "../../../base/ports.js";
+import type { FailedTries } from "../../features/activity/failed-tries.js";
 import type { FailureSeries } from "../../features/activity/failure-series.js";
 import type { RecentWorker } from "../../features/queues/recent-workers.js";
 import type { TenantHints } from "../../features/queues/tenant-hints.js";
@@ -98,6 +99,7 @@ export interface Moment {
   readonly workersOf?: (queue: string) => readonly RecentWorker[];
   /** What this node has observed of the grants that have ended. */
   readonly failures?: FailureSeries;
+  readonly tries?: FailedTries;
   readonly tenantHints?: Pick<TenantHints, "outcomesOf" | "unlabelledOf">;
 }
 

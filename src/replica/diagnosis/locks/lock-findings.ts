@@ -30,7 +30,9 @@ const ASK: FirstStep = {
   reason: "held for too long",
 };
 
-const NORMAL = " If this is normal, use holdfast expect --hold.";
+/** A standby that polls looks exactly like a task that skips its turns. */
+const KEPT =
+  " If this is normal, use holdfast expect --hold, or holdfast expect --permanent for a lock that is meant to be kept.";
 /** A service with a standby looks exactly like a hung holder with a waiter. */
 const STANDBYS =
   " If this is normal, use holdfast expect with --hold, or with --permanent for standbys.";
@@ -169,26 +171,35 @@ function longHold(
   // A run is compared with the other runs of its job, not with the history of its lock.
   if (expected?.permanent === true || extra.claim !== null) return null;
   const heldMs = moment.nowMs - grantedMs;
+  const triedMs =
+    facts.waiterCount > 0 ? null : (moment.tries?.recentAgeMs(facts.holder, moment.nowMs) ?? null);
   const late =
     expected === undefined
-      ? unusualHold(state, moment, facts)
+      ? unusualHold(state, moment, facts, triedMs !== null)
       : overdue(heldMs, expected.holdMs, undefined);
   if (late === null) return null;
   const { waits, who, ...about } = subject(moment, facts);
-  const declare = late.basis === "declared" ? "" : facts.waiterCount > 0 ? STANDBYS : NORMAL;
+  const declare = late.basis === "declared" ? "" : facts.waiterCount > 0 ? STANDBYS : KEPT;
+  const tries =
+    triedMs === null ? "" : ` A try to acquire the lock failed ${formatDuration(triedMs)} ago.`;
   const ownWait = ownWaitText(state, moment, facts);
   return {
     ...about,
     code: facts.waiterCount > 0 ? "wait-long" : "hold-long",
     severity: late.severity,
-    cause: `${who} has held the lock for ${formatDuration(heldMs)}${late.norm}.${waits}${ownWait === "" ? "" : ` ${ownWait}`}`,
+    cause: `${who} has held the lock for ${formatDuration(heldMs)}${late.norm}.${waits}${tries}${ownWait === "" ? "" : ` ${ownWait}`}`,
     sinceMs: heldMs,
     ...nextStep(moment, facts.holder, { ...ASK, advice: ASK.advice + declare }),
   };
 }
 
 /** Judges the oldest grant of a lock for which nothing is declared. */
-function unusualHold(state: ReadonlyState, { nowMs }: Moment, facts: Held): Overdue | null {
+function unusualHold(
+  state: ReadonlyState,
+  { nowMs }: Moment,
+  facts: Held,
+  isTried: boolean,
+): Overdue | null {
   const { grantedMs, extra, mode } = facts.holder.request;
   const heldMs = nowMs - grantedMs;
   if (heldMs < MIN_OVERDUE_MS || isElection(facts)) return null;
@@ -199,10 +210,11 @@ function unusualHold(state: ReadonlyState, { nowMs }: Moment, facts: Held): Over
   const usual = usualOf(state, "hold", facts.name);
   const late = overdue(heldMs, 0, usual);
   if (late === null) return null;
-  if (facts.waiterCount === 0)
-    return late.basis === "usual" && late.severity === "warning"
-      ? { ...late, severity: "notice" }
-      : null;
+  if (facts.waiterCount === 0) {
+    // Without a usual time, the tries may come from a standby that polls.
+    if (late.basis !== "usual" || late.severity !== "warning") return null;
+    if (!isTried) return { ...late, severity: "notice" };
+  }
   // A semaphore's waiters are not stuck while its other permits change hands.
   const isMoving =
     mode === "permit" && overdue(nowMs - facts.lastGrantMs, 0, usual)?.severity !== "warning";

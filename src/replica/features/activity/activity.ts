@@ -5,6 +5,7 @@
  */
 import type { ItemOutcome, RequestEnd, StateMachine } from "../../../state/index.js";
 import { Attempts } from "./attempts.js";
+import { FailedTries } from "./failed-tries.js";
 import { FailureSeries } from "./failure-series.js";
 import { Minutes } from "./minutes.js";
 
@@ -19,6 +20,7 @@ export class Activity {
   readonly queues = new Minutes();
   readonly attempts = new Attempts();
   readonly failures = new FailureSeries();
+  readonly tries = new FailedTries();
 
   constructor(core: ActivityCore) {
     this.#core = core;

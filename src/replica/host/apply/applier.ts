@@ -121,6 +121,11 @@ export class Applier implements MachineOutput {
 
   waitEnded(end: RequestEnd): void {
     this.#core.waits.requestEnded(end);
+    this.#core.activity.tries.waitEnded(this.#core.machine.state, end);
+  }
+
+  tryFailed(name: string): void {
+    this.#core.activity.tries.tryFailed(this.#core.machine.state, name);
   }
 
   waitersChanged(name: string, before: number, after: number): void {
