@@ -116,7 +116,7 @@ test.each([
   expect(link.flight.done * heavyMs).toBeGreaterThan(8_000);
 });
 
-test("slow writes that delay the probes do not pass for distance", () => {
+test("slow writes between near nodes do not fill the allowed distance", () => {
   const link = pipeline(120);
   Object.assign(link.model, { distanceMs: 1, heavyMs: 40 });
   link.flood(128, DELETE);

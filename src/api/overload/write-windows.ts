@@ -22,8 +22,8 @@ export interface Flight {
 
 /**
  * Holds what replication delivers within the *horizon*, which is a little longer than a commit
- * takes in an idle cluster. While the cluster has capacity to spare, the window therefore grows in
- * every round trip. Once a link or a disk is saturated, the rate stops growing, and so does the
+ * may take in an idle cluster. While the cluster has capacity to spare, the window therefore grows
+ * in every round trip. Once a link or a disk is saturated, the rate stops growing, and so does the
  * queue.
  */
 export class ByteWindow {
@@ -50,7 +50,7 @@ export class ByteWindow {
   /** Adjusts the window to the rate of delivery during a write that was applied or timed out. */
   measure(flight: Flight, isApplied: boolean, nowMs: number, distanceMs: number): void {
     if (isApplied) this.#delivered += flight.bytes;
-    const horizonMs = DISTANCE_GAIN * distanceMs + QUEUE_MS;
+    const horizonMs = Math.max(DISTANCE_GAIN * distanceMs, QUEUE_MS);
     const intervalMs = Math.max(1, nowMs - flight.startedMs);
     const bytesPerMs = (this.#delivered - flight.deliveredBytes) / intervalMs;
     const size = bytesPerMs * horizonMs;
@@ -71,7 +71,7 @@ export class WorkWindow {
   #inFlight = 0;
 
   hasRoom(maxWrites: number, distanceMs: number): boolean {
-    // Each of the four measurements in a distance can include the wait for a write being applied.
+    // Between near nodes, the time for the distance becomes a queue, so slow writes get less of it.
     const budgetMs = QUEUE_MS + Math.max(0, distanceMs - 4 * this.#applyMs);
     const inFlight = this.#inFlight;
     return inFlight < Math.min(maxWrites, this.#writes) && inFlight * this.#applyMs < budgetMs;

@@ -189,7 +189,7 @@ function assembleCore(options: ReplicaOptions, life: Life, scheduler: FlushSched
     formats,
     proposals,
     reads: new Reads(log, limits, time, scheduler, awaitsJump),
-    distance: new Distance({ log, rpc, time, self, limits }),
+    distance: new Distance({ log, rpc, time, limits }),
     keepAlives: new LeaseRpc(new KeepAliveRoute(forLeases.core, scheduler), toLeader),
     remaining: new LeaseRpc({ open: () => true, method: () => REMAINING }, toLeader),
     lastKeepAlives: new LastKeepAlives({ ...forLeases, leases: leader.leaseClock }),

@@ -13,12 +13,22 @@ export interface Situation extends SiteOptions {
   prepare(sites: Sites): unknown;
   /** Runs beside the programs. */
   disturb?(sites: Sites): Promise<void>;
-  readonly hasOutage?: true;
+  /** Latencies change during the run, so their mean depends on how often a program calls. */
+  readonly isUnsteady?: true;
 }
 
 const apart = (ms: number) => (sites: Sites) => {
   sites.links.roundTripMs = () => ms;
 };
+
+const moving = (fromMs: number, toMs: number): Situation => ({
+  isUnsteady: true,
+  prepare: apart(fromMs),
+  async disturb(sites) {
+    await sites.pause(1_000);
+    apart(toMs)(sites);
+  },
+});
 
 export const SITUATIONS: Readonly<Record<string, Situation>> = {
   "0 ms": { prepare: apart(0) },
@@ -52,7 +62,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     },
   },
   "no leader for 3 s": {
-    hasOutage: true,
+    isUnsteady: true,
     prepare: apart(2),
     async disturb(sites) {
       await sites.pause(1_000);
@@ -61,6 +71,14 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
       links.isolate(follower.name, [third.name]);
       await sites.pause(3_000);
       links.heal();
+    },
+  },
+  "falling from 50 to 2 ms": moving(50, 2),
+  "rising from 2 to 50 ms": moving(2, 50),
+  "jittering from 2 to 50 ms": {
+    prepare({ links }) {
+      const random = randomStream(1, "jitter");
+      links.roundTripMs = () => 2 + random.below(49);
     },
   },
 };

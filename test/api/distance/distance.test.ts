@@ -25,12 +25,19 @@ const RECORDED = new Map(
 const TOLERANCE = 0.1;
 const TOLERANCE_MS = 2;
 
-/**
- * On a saturated link, a longer queue helps large writes and delays all other calls. Release 0.10.0
- * kept a longer queue in this case, and completed 208 large writes but a third fewer small ones.
- */
-const TRADED: Readonly<Record<string, Figures>> = {
-  "a lagging follower/follower/large writes": { done: 172, failed: 0, meanMs: 715 },
+/** The figures that replace those of release 0.10.0. */
+const REVISED: Readonly<Record<string, Figures>> = {
+  // On a saturated link, the queue is as long as the horizon, which allows for distant nodes.
+  "10 Mbit/s/leader/small writes": { done: 115, failed: 0, meanMs: 87 },
+  "10 Mbit/s/leader/range deletes": { done: 48, failed: 0, meanMs: 111 },
+  "10 Mbit/s/leader/lock cycles": { done: 30, failed: 0, meanMs: 170 },
+  "10 Mbit/s/follower/small writes": { done: 100, failed: 0, meanMs: 100 },
+  "10 Mbit/s/follower/lock cycles": { done: 26, failed: 0, meanMs: 195 },
+  // That release completed 208 of these writes, with a still longer queue.
+  "a lagging follower/follower/large writes": { done: 185, failed: 0, meanMs: 666 },
+  // That release completed only about half of these writes.
+  "rising from 2 to 50 ms/leader/large writes": { done: 604, failed: 0, meanMs: 42 },
+  "rising from 2 to 50 ms/follower/large writes": { done: 604, failed: 0, meanMs: 80 },
 };
 
 const isWorse = (now: Figures, before: Figures): boolean =>
@@ -46,13 +53,12 @@ describe.each(variations(Object.entries(SITUATIONS), 5))(
       const figures = await runCase(situation, place);
       const worse = Object.entries(figures).flatMap(([program, now]) => {
         const key = `${name}/${place}/${program}`;
-        const before = TRADED[key] ?? RECORDED.get(key)!;
+        const before = REVISED[key] ?? RECORDED.get(key)!;
         return isWorse(now, before) ? [{ program, before, now }] : [];
       });
       expect(worse).toEqual([]);
       expect(figures["local prefix reads"]?.meanMs).toBe(0);
-      // The mean across an outage depends on how often a program reads.
-      if (situation.hasOutage) return;
+      if (situation.isUnsteady) return;
       expect(figures["prefix reads"]?.meanMs).toBeLessThan(
         1.5 * figures["small reads"]!.meanMs + 2,
       );
@@ -62,6 +68,7 @@ describe.each(variations(Object.entries(SITUATIONS), 5))(
 
 test.each<[string, (sites: Sites) => Sites["syncMs"]]>([
   ["all disks have just become slow", () => () => 30],
+  ["every sync takes longer than the allowed round trip", () => () => 80],
   ["only the followers' disks are slow", sites => name => (name === sites.leader.name ? 1 : 30)],
   [
     "one sync in ten is quick",
@@ -78,6 +85,30 @@ test.each<[string, (sites: Sites) => Sites["syncMs"]]>([
   expect(figures["large writes"]?.meanMs).toBeLessThan(2 * smallMs);
   expect(figures["range deletes"]?.meanMs).toBeLessThan(1.5 * smallMs);
 });
+
+test.each(PLACES)(
+  "a stream that saturates a slow link delays a small write on the %s by at most 100 ms",
+  { timeout: 120_000 },
+  async place => {
+    const sites = await Sites.start();
+    onTestFinished(() => sites.close());
+    SITUATIONS["10 Mbit/s"]!.prepare(sites);
+    const [stream, small] = [sites.connect(sites[place]), sites.connect(sites[place])];
+    const smallWriteMs = async (): Promise<number> => {
+      const beganMs = sites.nowMs;
+      await sites.until(small.kv.put("small", "v"));
+      return sites.nowMs - beganMs;
+    };
+    const idleMs = await smallWriteMs();
+    const value = "x".repeat(20_000);
+    const writes = Promise.all(Array.from({ length: 150 }, () => stream.kv.put("large", value)));
+    await sites.until(sites.pause(500));
+    let mostMs = 0;
+    for (let n = 0; n < 15; n++) mostMs = Math.max(mostMs, await smallWriteMs());
+    await sites.until(writes);
+    expect(mostMs - idleMs).toBeLessThanOrEqual(100);
+  },
+);
 
 test("large writes on all nodes do not add up to a long queue on a slow link", {
   timeout: 120_000,

@@ -1,38 +1,35 @@
 /** The estimate of a commit's duration in an idle cluster. */
 import { expect, test } from "vitest";
-import { nodeId } from "../../../src/base/ids.js";
 import { Distance, type DistancePorts } from "../../../src/replica/kernel/clock/distance.js";
+import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
-/** Node 1 measures nodes 2 and 3, which vote, and the standby 4. Null is a node that is down. */
-function measuring(
-  leader: number,
-  two: number | null,
-  three: number,
-  syncsMs: (number | null)[] = [0, 0, 0],
-) {
+const NEAR = {
+  electionTimeoutMs: 500,
+  toLeaderMs: 0,
+  ownSyncMs: 0,
+  /** Null if the request fails. */
+  leaderSyncMs: 0 as number | null,
+};
+
+function measuring(changes: Partial<typeof NEAR> = {}) {
   const loop = new VirtualEventLoop();
-  const roundTripsMs = [0, 0, two, three, 100];
+  const model = { ...NEAR, ...changes };
+  const answers = new Map<number, unknown>();
   let probes = 0;
   const distance = new Distance({
-    log: {
-      members: () => [1, 2, 3, 4].map(id => ({ id, role: id === 4 ? "learner" : "voter" })),
-      leadership: () => ({ leader }),
-      status: () => ({ syncMs: syncsMs[0] }),
-    },
+    log: { status: () => ({ syncMs: model.ownSyncMs }) },
     rpc: {
-      serve() {},
-      call(id: number, _method: unknown, request: string, done: (reply: unknown) => void) {
-        if (request === "now") probes++;
-        const ms = roundTripsMs[id] ?? null;
-        loop.after(ms ?? 5_000, () =>
-          done(ms === null || request === "now" ? ms : syncsMs[id - 1]),
-        );
+      serve({ code }: { code: number }, handler: (request: "sync", respond: unknown) => void) {
+        handler("sync", (reply: unknown) => answers.set(code, reply));
+      },
+      callLeader(_method: unknown, _request: unknown, done: (reply: number | null) => void) {
+        probes++;
+        loop.after(model.toLeaderMs, () => done(model.leaderSyncMs));
       },
     },
     time: { nowMs: () => loop.monotonicMs() },
-    self: () => nodeId(1),
-    limits: { electionTimeoutMs: 500 },
+    limits: model,
   } as unknown as DistancePorts);
   const after = (ms: number): number => {
     for (let left = ms; left > 0; left -= 100) {
@@ -41,31 +38,45 @@ function measuring(
     }
     return distance.commitMs();
   };
-  return { after, roundTripsMs, loop, probes: () => probes };
+  return { after, model, loop, answers, probes: () => probes };
 }
 
-test.each([
-  ["the farthest voter on a leader", 1, 2, 40, [0, 0, 0], 40],
-  ["also the way to the leader on a follower", 2, 10, 40, [0, 0, 0], 50],
-  ["two syncs of the fastest majority", 1, 2, 2, [1, 90, 10], 22],
-  ["the slow disk if the other member is down", 1, null, 2, [1, 1, 40], 82],
-  ["the disks of an older release as slow", 1, 2, 2, [1, null, null], 202],
-  ["at most a fifth of the election timeout for each part", 2, 400, 400, [400, 400, 400], 400],
-])("counts %s", (_, leader, two, three, syncsMs, expected) => {
-  expect(measuring(leader, two, three, syncsMs).after(6_000)).toBe(expected);
+test.each<[string, Partial<typeof NEAR>, number]>([
+  ["a tenth of the default election timeout", {}, 50],
+  ["a tenth of a longer timeout", { electionTimeoutMs: 1_500 }, 150],
+  ["a shorter timeout like the default", { electionTimeoutMs: 100 }, 50],
+  ["at most 300 ms for a very long timeout", { electionTimeoutMs: 50_000 }, 300],
+  ["the way to the leader", { toLeaderMs: 10 }, 60],
+  ["a leader that does not answer as far away", { leaderSyncMs: null }, 100],
+  ["two syncs of its own disk if that is slower", { ownSyncMs: 10, leaderSyncMs: 1 }, 70],
+  ["two syncs of the leader's disk if that is slower", { ownSyncMs: 1, leaderSyncMs: 10 }, 70],
+  ["no more than the allowed round trip to the leader", { toLeaderMs: 400 }, 100],
+  ["at most 100 ms for a sync", { ownSyncMs: 400 }, 250],
+])("counts %s", (_, changes, expected) => {
+  expect(measuring(changes).after(500)).toBe(expected);
 });
 
-test("ignores a passing queue, but follows a longer route within 30 s", () => {
-  const node = measuring(1, 2, 2);
-  node.after(1_000);
-  node.roundTripsMs[3] = 40;
-  expect(node.after(15_000)).toBe(2);
-  expect(node.after(15_000)).toBe(40);
+test("the leader counts as far away until its first answer", () => {
+  expect(measuring().after(0)).toBe(100);
+});
+
+test.each([
+  [2, 40],
+  [40, 2],
+])("follows a change from %i to %i ms with the next probe", (beforeMs, afterMs) => {
+  const node = measuring({ toLeaderMs: beforeMs });
+  node.after(500);
+  node.model.toLeaderMs = afterMs;
+  expect(node.after(600)).toBe(50 + afterMs);
 });
 
 test("probes once a second, and only while the estimate is in use", () => {
-  const node = measuring(1, 2, 2);
+  const node = measuring();
   node.after(2_500);
   node.loop.advance(60_000);
-  expect(node.probes()).toBe(3 * 2);
+  expect(node.probes()).toBe(3);
+});
+
+test("tells other members how long its disk needs", () => {
+  expect(measuring({ ownSyncMs: 30 }).answers.get(RPC.syncTime)).toBe(30);
 });

@@ -1,24 +1,21 @@
 /**
- * Estimates how long a write from this node takes if nothing is queued ahead of it, from the
- * voters' round trips and disks. The probes are urgent messages, so they do not wait behind log
- * entries. They are sent only while the estimate is in use.
+ * Estimates how long a write from this node may take if nothing is queued ahead of it. Replication
+ * always counts with the longest round trip that the election timeout allows, so a change of
+ * distance needs no measurement. One probe adds the way to the leader and the disks, because
+ * assuming the worst for them too would triple the queue on a slow link.
  */
-import type { NodeId } from "../../../base/ids.js";
+import { DEFAULT_ELECTION_TIMING } from "../../../base/election-timing.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
 import { RPC } from "../rpc/wire.js";
-import { RecentMinimum } from "./recent-minimum.js";
 import type { NodeTime } from "./time.js";
-import { WALL_CLOCK } from "./trusted-clock.js";
 
 const PROBE_EVERY_MS = 1_000;
-/**
- * The manual asks for an election timeout of ten round trips. A much longer round trip is more
- * likely the queue of a saturated router, which more writes in flight would lengthen further.
- */
-const MAX_SHARE_OF_ELECTION = 1 / 5;
+/** No sites are farther apart. A longer election timeout allows for stalls, not for distance. */
+const MAX_ROUND_TRIP_MS = 300;
 
+/** Members that run 0.11.0 send this request to every voter. */
 const SYNC_TIME: Method<"sync", number> = {
   code: RPC.syncTime,
   isUrgent: true,
@@ -29,69 +26,45 @@ const SYNC_TIME: Method<"sync", number> = {
 };
 
 export interface DistancePorts {
-  readonly log: Pick<ReplicatedLog, "members" | "leadership" | "status">;
-  readonly rpc: Pick<PeerRpc, "call" | "serve">;
+  readonly log: Pick<ReplicatedLog, "status">;
+  readonly rpc: Pick<PeerRpc, "callLeader" | "serve">;
   readonly time: Pick<NodeTime, "nowMs">;
-  readonly self: () => NodeId;
   readonly limits: { readonly electionTimeoutMs: number };
-}
-
-interface Voter {
-  readonly roundTrip: RecentMinimum;
-  /** Null if the voter is down. A release that does not report its disk counts as slow. */
-  syncMs: number | null;
 }
 
 export class Distance {
   readonly #ports: DistancePorts;
-  /** The other voters. */
-  #voters = new Map<NodeId, Voter>();
-  #ownSyncMs = 0;
+  readonly #allowedMs: number;
+  /** A leader that has not answered, such as one that runs 0.10.0, counts as far away. */
+  #toLeaderMs = Number.POSITIVE_INFINITY;
+  #syncMs = 0;
   #probedMs = Number.NEGATIVE_INFINITY;
 
   constructor(ports: DistancePorts) {
     this.#ports = ports;
+    // The manual asks for ten round trips. A shorter timeout makes no disk or CPU faster.
+    const { electionTimeoutMs } = DEFAULT_ELECTION_TIMING;
+    const timeoutMs = Math.max(ports.limits.electionTimeoutMs, electionTimeoutMs);
+    this.#allowedMs = Math.min(timeoutMs / 10, MAX_ROUND_TRIP_MS);
     ports.rpc.serve(SYNC_TIME, (_, respond) => respond(ports.log.status().syncMs ?? 0));
   }
 
   commitMs(): number {
-    const { log, time, limits } = this.#ports;
-    if (time.nowMs() - this.#probedMs >= PROBE_EVERY_MS) this.#probe();
-    const capped = (ms = 0): number =>
-      Math.min(ms, MAX_SHARE_OF_ELECTION * limits.electionTimeoutMs);
-    const { leader } = log.leadership();
-    const toLeaderMs = leader === null ? 0 : this.#voters.get(leader)?.roundTrip.value;
-    // Every commit needs the farthest voter while the nearer ones are down or catching up.
-    let farthestMs = 0;
-    const syncsMs = [this.#ownSyncMs];
-    for (const { roundTrip, syncMs } of this.#voters.values()) {
-      farthestMs = Math.max(farthestMs, roundTrip.value);
-      if (syncMs !== null) syncsMs.push(syncMs);
-    }
-    const majority = Math.floor((this.#voters.size + 1) / 2) + 1;
-    const syncMs = syncsMs.sort((a, b) => a - b)[Math.min(majority, syncsMs.length) - 1];
+    if (this.#ports.time.nowMs() - this.#probedMs >= PROBE_EVERY_MS) this.#probe();
+    // A longer measurement is more likely a queue, which more writes in flight would lengthen.
+    const toLeaderMs = Math.min(this.#toLeaderMs, this.#allowedMs);
+    const syncMs = Math.min(this.#syncMs, 2 * this.#allowedMs);
     // An entry may wait for the sync that is in progress before its own sync begins.
-    return capped(toLeaderMs) + capped(farthestMs) + 2 * capped(syncMs);
+    return toLeaderMs + this.#allowedMs + 2 * syncMs;
   }
 
   #probe(): void {
-    const { log, rpc, time, self } = this.#ports;
+    const { log, rpc, time } = this.#ports;
     const sentMs = time.nowMs();
     this.#probedMs = sentMs;
-    this.#ownSyncMs = log.status().syncMs ?? 0;
-    const others = log.members().filter(({ id, role }) => role === "voter" && id !== self());
-    const voterOf = (id: NodeId): Voter =>
-      this.#voters.get(id) ?? { roundTrip: new RecentMinimum(), syncMs: null };
-    this.#voters = new Map(others.map(({ id }) => [id, voterOf(id)]));
-    for (const [id, voter] of this.#voters) {
-      // Older releases answer this request too. The time in its reply is not needed.
-      rpc.call(id, WALL_CLOCK, "now", reply => {
-        if (reply !== null) voter.roundTrip.add(time.nowMs() - sentMs, time.nowMs());
-        voter.syncMs = reply === null ? null : (voter.syncMs ?? Number.POSITIVE_INFINITY);
-      });
-      rpc.call(id, SYNC_TIME, "sync", syncMs => {
-        voter.syncMs = syncMs ?? voter.syncMs;
-      });
-    }
+    rpc.callLeader(SYNC_TIME, "sync", syncMs => {
+      this.#toLeaderMs = syncMs === null ? Number.POSITIVE_INFINITY : time.nowMs() - sentMs;
+      this.#syncMs = Math.max(syncMs ?? 0, log.status().syncMs ?? 0);
+    });
   }
 }

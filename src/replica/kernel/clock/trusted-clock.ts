@@ -35,7 +35,7 @@ const PATIENCE_MS = 1_000;
 const JUMP_MS = 3_600_000;
 const BELIEVE_AFTER_MS = 600_000;
 
-export const WALL_CLOCK: Method<"now", number> = {
+const WALL_CLOCK: Method<"now", number> = {
   code: RPC.wallClock,
   isUrgent: true,
   writeRequest: () => {},
