@@ -466,8 +466,8 @@ export interface Coordinator {
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
   /**
-   * Estimates how long a write from this node may take in an idle cluster. The node probes the
-   * leader only while this method is being called.
+   * Estimates how long a write from this node may take in an idle cluster. The node sends
+   * probes only while this method is being called.
    */
   commitDistanceMs?(): number;
   /** The queue of the reads that have a `source`. */

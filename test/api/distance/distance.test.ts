@@ -69,7 +69,7 @@ describe.each(variations(Object.entries(SITUATIONS), 5))(
 test.each<[string, (sites: Sites) => Sites["syncMs"]]>([
   ["all disks have just become slow", () => () => 30],
   ["every sync takes longer than the allowed round trip", () => () => 80],
-  ["only the followers' disks are slow", sites => name => (name === sites.leader.name ? 1 : 30)],
+  ["only the followers' disks are slow", sites => name => (name === sites.leader.name ? 1 : 80)],
   [
     "one sync in ten is quick",
     (_, random = randomStream(1, "syncs")) =>

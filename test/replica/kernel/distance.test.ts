@@ -8,6 +8,8 @@ const NEAR = {
   electionTimeoutMs: 500,
   toLeaderMs: 0,
   ownSyncMs: 0,
+  /** If there are followers, this node is the leader. */
+  followers: [] as { id: number; match: number; syncMs: number }[],
   /** Null if the request fails. */
   leaderSyncMs: 0 as number | null,
 };
@@ -18,14 +20,27 @@ function measuring(changes: Partial<typeof NEAR> = {}) {
   const answers = new Map<number, unknown>();
   let probes = 0;
   const distance = new Distance({
-    log: { status: () => ({ syncMs: model.ownSyncMs }) },
+    log: {
+      status: () => ({
+        nodeId: 1,
+        leader: model.followers.length > 0 ? 1 : 2,
+        followers: model.followers,
+        syncMs: model.ownSyncMs,
+      }),
+    },
     rpc: {
       serve({ code }: { code: number }, handler: (request: "sync", respond: unknown) => void) {
         handler("sync", (reply: unknown) => answers.set(code, reply));
       },
-      callLeader(_method: unknown, _request: unknown, done: (reply: number | null) => void) {
+      call(
+        node: number,
+        _method: unknown,
+        _request: unknown,
+        done: (reply: number | null) => void,
+      ) {
         probes++;
-        loop.after(model.toLeaderMs, () => done(model.leaderSyncMs));
+        const syncMs = model.followers.find(({ id }) => id === node)?.syncMs ?? model.leaderSyncMs;
+        loop.after(model.toLeaderMs, () => done(syncMs));
       },
     },
     time: { nowMs: () => loop.monotonicMs() },
@@ -54,6 +69,14 @@ test.each<[string, Partial<typeof NEAR>, number]>([
   ["at most 100 ms for a sync", { ownSyncMs: 400 }, 250],
 ])("counts %s", (_, changes, expected) => {
   expect(measuring(changes).after(500)).toBe(expected);
+});
+
+test("a leader counts the disk of its most advanced follower, but no way to that follower", () => {
+  const followers = [
+    { id: 2, match: 5, syncMs: 90 },
+    { id: 3, match: 9, syncMs: 20 },
+  ];
+  expect(measuring({ followers, toLeaderMs: 30 }).after(500)).toBe(90);
 });
 
 test("the leader counts as far away until its first answer", () => {

@@ -27,7 +27,7 @@ const SYNC_TIME: Method<"sync", number> = {
 
 export interface DistancePorts {
   readonly log: Pick<ReplicatedLog, "status">;
-  readonly rpc: Pick<PeerRpc, "callLeader" | "serve">;
+  readonly rpc: Pick<PeerRpc, "call" | "serve">;
   readonly time: Pick<NodeTime, "nowMs">;
   readonly limits: { readonly electionTimeoutMs: number };
 }
@@ -62,9 +62,14 @@ export class Distance {
     const { log, rpc, time } = this.#ports;
     const sentMs = time.nowMs();
     this.#probedMs = sentMs;
-    rpc.callLeader(SYNC_TIME, "sync", syncMs => {
-      this.#toLeaderMs = syncMs === null ? Number.POSITIVE_INFINITY : time.nowMs() - sentMs;
-      this.#syncMs = Math.max(syncMs ?? 0, log.status().syncMs ?? 0);
+    const { nodeId, leader, followers = [], syncMs: ownMs = 0 } = log.status();
+    // A leader's commits also wait for the disk of its most advanced follower.
+    const peer = followers.toSorted((a, b) => b.match - a.match)[0]?.id ?? leader;
+    if (peer === null) return;
+    rpc.call(peer, SYNC_TIME, "sync", syncMs => {
+      const roundTripMs = syncMs === null ? Number.POSITIVE_INFINITY : time.nowMs() - sentMs;
+      this.#toLeaderMs = leader === nodeId ? 0 : roundTripMs;
+      this.#syncMs = Math.max(syncMs ?? 0, ownMs);
     });
   }
 }
