@@ -58,11 +58,23 @@ test("an object without a message shows its simple fields, but not in the summar
   };
   const fields = "status: 429\nerror.reason: quota exceeded\n";
   expect(errorDetails(response)).toBe(`Object${STACK_MARKER}${fields}`);
-  expect(errorDetails(new Error("sync", { cause: response }))).toContain(
-    `\ncaused by Object\n${fields}`,
-  );
+  expect(errorDetails(new Error("sync", { cause: response }))).not.toContain("429");
   expect(errorDetails({ message: "no", status: 429 })).toBe(`no${STACK_MARKER}`);
-  expect(errorDetails(Array(500).fill("x".repeat(300))).length).toBeLessThanOrEqual(1_024);
+  const wide = { ...Array(500).fill("x".repeat(300)) };
+  expect(errorDetails(wide).length).toBeLessThanOrEqual(1_024);
+});
+
+test("the fields of a thrown object omit secrets, getters and the elements of a buffer", () => {
+  const thrown = {
+    password: "hunter2",
+    Authorization: "Bearer hunter2",
+    url: "postgres://app:hunter2@db/orders",
+    error: Buffer.from("abc"),
+    get body() {
+      throw new Error("already read");
+    },
+  };
+  expect(errorDetails(thrown)).toBe(`Object${STACK_MARKER}url: postgres://app:***@db/orders\n`);
 });
 
 test("a long message keeps its end, and the frames of the installed client are left out", () => {

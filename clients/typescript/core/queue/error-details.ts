@@ -1,5 +1,5 @@
 /** Formats what a worker with `errorDetails` stores. `queue-rules.md` describes the format. */
-import { LIMITS, STACK_MARKER } from "holdfast-protocol";
+import { isSecretName, LIMITS, maskSecrets, STACK_MARKER } from "holdfast-protocol";
 import { bytesOf, textWithin } from "../protocol/text.js";
 
 const SUMMARY_BYTES = 500;
@@ -8,6 +8,8 @@ const FRAME_BYTES = 200;
 const SHOWN_ERRORS = 4;
 const MAX_DEPTH = 16;
 const MAX_STACK_LENGTH = 4_096;
+const MAX_FIELDS = 32;
+const SECRET_HEADER = /(?:authorization|cookie)$/i;
 const GAP = " ... ";
 /** Frames of the installed client and of the runtime's hooks would displace the program's. */
 const OWN_FRAME = /node_modules[\\/]holdfast(-client)?[\\/]|node:async_hooks/;
@@ -76,37 +78,40 @@ function summaryOf(chain: readonly Thrown[]): string {
 }
 
 /**
- * Lists the simple fields of an object, and of its member `error`, where many HTTP APIs put the
- * reason. Other members stay out, because they may be whole requests with their credentials.
+ * Lists the simple fields of a plain object, and of its member `error`, where many HTTP APIs put
+ * the reason. Other members stay out, because they may be whole requests with their credentials.
  */
-function fieldsOf(object: object, prefix = ""): string[] {
-  return Object.entries(object).flatMap(([name, value]: [string, unknown]) => {
-    if (name === "error" && prefix === "" && typeof value === "object" && value !== null)
+function fieldsOf(object: unknown, prefix = ""): string[] {
+  if (Object.prototype.toString.call(object) !== "[object Object]") return [];
+  const names = Object.keys(object as object).slice(0, MAX_FIELDS);
+  return names.flatMap(name => {
+    // A getter could throw.
+    const value: unknown = Object.getOwnPropertyDescriptor(object, name)?.value;
+    if (name === "error" && prefix === "" && typeof value === "object")
       return fieldsOf(value, "error.");
     const isSimple = ["string", "number", "bigint", "boolean"].includes(typeof value);
-    return isSimple && value !== "" ? `${prefix}${name}: ${value}`.replace(/\s+/g, " ") : [];
+    if (!isSimple || value === "" || isSecretName(name) || SECRET_HEADER.test(name)) return [];
+    const text = String(value).slice(0, MAX_STACK_LENGTH).replace(/\s+/g, " ");
+    return `${prefix}${name}: ${maskSecrets(text)}`;
   });
 }
 
-/** An object without a message and a stack is described by its fields instead of frames. */
-function linesOf(error: Thrown): string[] {
-  const [stack, message] = [textIn(error.stack), textIn(error.message)];
-  if (stack === "" && message === "") return fieldsOf(error);
+function framesOf({ stack, message }: Thrown): string[] {
   // V8 starts the stack with the message, which may itself contain frames.
-  const rest = stack.replace(message, "").slice(0, MAX_STACK_LENGTH);
+  const rest = textIn(stack).replace(textIn(message), "").slice(0, MAX_STACK_LENGTH);
   const frames = rest.match(/(?<=^ +)at .*|^[^\s@]*@.*:\d+$/gm) ?? [];
   return frames.filter(frame => !OWN_FRAME.test(frame));
 }
 
-/** Returns the first frames that fit into `bytes`, each followed by a line feed. */
-function framesOf(error: Thrown, bytes: number): string {
-  let frames = "";
-  for (const frame of linesOf(error)) {
-    const line = `${textWithin(frame, FRAME_BYTES)}\n`;
-    if (sizeOf(frames + line) > bytes) break;
-    frames += line;
+/** Returns the first lines that fit into `bytes`, each followed by a line feed. */
+function linesWithin(lines: readonly string[], bytes: number): string {
+  let text = "";
+  for (const whole of lines) {
+    const line = `${textWithin(whole, FRAME_BYTES)}\n`;
+    if (sizeOf(text + line) > bytes) break;
+    text += line;
   }
-  return frames;
+  return text;
 }
 
 /** Returns the error's type, causes and first frames, within the size of an item's error. */
@@ -115,8 +120,11 @@ export function errorDetails(error: unknown): string {
   const [outer = {}, root = {}] = [chain[0], chain.slice(1).at(-1)];
   const head = summaryOf(chain) + STACK_MARKER;
   const room = LIMITS.remarkBytes - sizeOf(head);
-  const title = `${textWithin(`caused by ${typeOf(root) || "Object"}`, FRAME_BYTES)}\n`;
-  const ofRoot = framesOf(root, room / 2 - sizeOf(title));
+  const title = `${textWithin(`caused by ${typeOf(root)}`, FRAME_BYTES)}\n`;
+  const ofRoot = linesWithin(framesOf(root), room / 2 - sizeOf(title));
   const tail = ofRoot && title + ofRoot;
-  return `${head}${framesOf(outer, room - sizeOf(tail))}${tail}`;
+  // Only the thrown value shows its fields, because a cause is often the program's own data.
+  const isBare = textIn(outer.stack) === "" && textIn(outer.message) === "";
+  const lines = isBare ? fieldsOf(outer) : framesOf(outer);
+  return `${head}${linesWithin(lines, room - sizeOf(tail))}${tail}`;
 }
