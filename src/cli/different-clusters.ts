@@ -20,6 +20,9 @@ const CLUSTER_ID = /^(?!0+$)[0-9a-f]{16}$/;
 
 interface Answer {
   readonly clusterId: string;
+  readonly nodeId: string;
+  /** Identifies the node's process. Releases up to 0.11.0 do not report it. */
+  readonly instance: string | undefined;
   /** The node's name and where it answered. */
   readonly node: string;
 }
@@ -47,11 +50,30 @@ async function answersAt(origin: string, signal: AbortSignal): Promise<Answer[]>
     once(signal, "abort").then(() => []),
   ]);
   const answers = addresses.map(async at => {
-    const { clusterId, name } = Object(await versionAt(url, at, signal).catch(() => null));
+    const version = Object(await versionAt(url, at, signal).catch(() => null));
+    const { clusterId, nodeId, instance, name } = version;
     const node = `${name} at ${origin}${addresses.length > 1 ? ` via ${at.address}` : ""}`;
-    return CLUSTER_ID.test(clusterId) ? [{ clusterId, node }] : [];
+    return CLUSTER_ID.test(clusterId) ? [{ clusterId, nodeId, instance, node }] : [];
   });
   return (await Promise.all(answers)).flat();
+}
+
+/**
+ * Groups the nodes by cluster. IDs derive from the settings, so nodes with default settings all have
+ * the same IDs. Two processes that claim to be the same member therefore count as two clusters.
+ */
+function byCluster(answers: readonly Answer[]): Map<string, string[]> {
+  const instances = new Map<string, string[]>();
+  const nodes = new Map<string, string[]>();
+  for (const { clusterId, nodeId, instance, node } of answers) {
+    const known = instances.get(clusterId + nodeId) ?? [];
+    if (instance !== undefined && !known.includes(instance)) known.push(instance);
+    instances.set(clusterId + nodeId, known);
+    const copy = instance === undefined ? 0 : known.indexOf(instance);
+    const label = copy === 0 ? clusterId : `${clusterId} #${copy + 1}`;
+    nodes.set(label, [...(nodes.get(label) ?? []), node]);
+  }
+  return nodes;
 }
 
 /** Returns a warning, or null if the endpoints that answer in time belong to one cluster. */
@@ -64,9 +86,7 @@ export async function differentClusters(endpoints: string): Promise<string | nul
   // Each endpoint and each of its addresses adds a listener.
   setMaxListeners(0, signal);
   const answers = await Promise.all([...new Set(origins)].map(one => answersAt(one, signal)));
-  const nodes = new Map<string, string[]>();
-  for (const { clusterId, node } of answers.flat())
-    nodes.set(clusterId, [...(nodes.get(clusterId) ?? []), node]);
+  const nodes = byCluster(answers.flat());
   if (nodes.size < 2) return null;
   const clusters = [...nodes].map(([id, members]) => `${id} (${members.join(", ")})`);
   return (

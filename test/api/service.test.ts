@@ -157,6 +157,7 @@ test("/version has the versions of the node and the protocol", async () => {
     clusterId: "00c0ffee00c0ffee",
     nodeId: "a1",
     name: "one",
+    instance: expect.stringMatching(/^[0-9a-f-]{36}$/),
     etcdserver: "3.6.0",
     etcdcluster: "3.6.0",
   });

@@ -1,11 +1,14 @@
 /** The comparison of the clusters behind the endpoints, against scripted `/version` responses. */
 import dns from "node:dns/promises";
 import { once } from "node:events";
+import { rmSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { differentClusters } from "../../src/cli/different-clusters.js";
 import { unusedEndpoint } from "../e2e/cli/unused-endpoint.js";
+import { Authority } from "../tls/authority.js";
 
 const [A, B] = ["00000000000000aa", "00000000000000bb"];
 
@@ -22,9 +25,9 @@ async function serve(listener: RequestListener, host = "127.0.0.1", port = 0): P
 }
 
 const version =
-  (clusterId: string, name: string): RequestListener =>
+  (clusterId: string, name: string, instance?: string): RequestListener =>
   (_request, response) =>
-    response.end(JSON.stringify({ clusterId, name }));
+    response.end(JSON.stringify({ clusterId, nodeId: name, name, instance }));
 
 test("the warning lists the nodes of each cluster, and no request has credentials", async () => {
   vi.stubEnv("HOLDFAST_AUTH_TOKEN", "secret");
@@ -34,6 +37,33 @@ test("the warning lists the nodes of each cluster, and no request has credential
     `2 different clusters, whose locks do not exclude each other: ${A} (n1 at ${urls[0]}, n3 at ${urls[2]}), ${B} (n2 at ${urls[1]}).`,
   );
   expect(other.mock.calls[0]?.[0].headers).not.toHaveProperty("authorization");
+});
+
+test("two processes with the same IDs are two clusters, but one process under two names is not", async () => {
+  const node = (name: string, instance?: string) => serve(version(A, name, instance));
+  const [first, second] = [await node("default", "1"), await node("default", "2")];
+  expect(await differentClusters(`${first},${second}`)).toContain(
+    `${A} (default at ${first}), ${A} #2 (default at ${second}).`,
+  );
+  const same = [first, await node("default", "1"), await node("default"), await node("n2", "3")];
+  expect(await differentClusters(same.join())).toBeNull();
+});
+
+test("nodes with a private CA and client certificates are compared", async () => {
+  const authority = new Authority();
+  onTestFinished(() => rmSync(authority.directory, { recursive: true }));
+  const { cert, key, certFile, keyFile } = authority.issue("node");
+  vi.stubEnv("HOLDFAST_CACERT", authority.caFile);
+  vi.stubEnv("HOLDFAST_CERT", certFile);
+  vi.stubEnv("HOLDFAST_KEY", keyFile);
+  const endpoints = [A, B].map(async id => {
+    const options = { cert, key, ca: authority.ca, requestCert: true };
+    const server = createSecureServer(options, version(id, "n1")).listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  });
+  expect(await differentClusters((await Promise.all(endpoints)).join())).toContain("2 different");
 });
 
 test("members, aliases, a starting node, a stopped node and other servers are no difference", async () => {

@@ -1,4 +1,5 @@
 /** Endpoints for operators and their tools: health, readiness, version, OpenAPI. */
+import { randomUUID } from "node:crypto";
 import type { FastifyInstance, FastifyReply, FastifyRequest } from "fastify";
 import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
@@ -12,6 +13,9 @@ const PROBE_WITHIN_MS = 1000;
 const UNCONFIRMED = "no leader confirmed a read within 1 s";
 const BLOCKED =
   "the leader has not accepted this node's writes for several seconds; use another node";
+
+/** Tells apart nodes whose IDs are equal, because they were started with the same settings. */
+const INSTANCE = randomUUID();
 
 /** Registers routes for both GET and HEAD, because some load balancers use HEAD. */
 export const getOn =
@@ -63,6 +67,7 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
       clusterId,
       nodeId: formatNodeId(nodeId),
       name,
+      instance: INSTANCE,
       // etcd clients read this field to learn the version of the etcd API.
       etcdserver: etcdVersion,
       etcdcluster: etcdVersion,
