@@ -60,6 +60,7 @@ test.each([
   ["flock /run/$HOLDFAST_JOB one", "flock /run/$HOLDFAST_JOB two"],
   ["flock /run/a.lock one", "two # flock /run/a.lock two"],
   ["flock /run/a.lock one", "echo flock /run/a.lock two"],
+  ["docker exec a flock /run/a.lock one", "docker exec b flock /run/a.lock two"],
   ["ssh db flock /run/a.lock one", "ssh db flock /run/a.lock two"],
   ["holdfast lock a -- flock /run/a.lock one", "flock /run/a.lock holdfast lock a -- two"],
   ["X='sh -c $X'; sh -c $X", `A=aa; ${"A=$A$A; ".repeat(40)}flock $A two`],

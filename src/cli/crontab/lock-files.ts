@@ -11,8 +11,8 @@ const MAX_LISTED_LINES = 5;
 
 const VARIABLE = /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g;
 const ASSIGNMENT = /^(\w+)=(.*)$/s;
-/** These programs only mention `flock`, or run it on one fixed host. */
-const NOT_LOCAL = /^(?:echo|printf|logger|p?grep|ssh|kubectl)$/;
+/** These programs only mention `flock`, or run it on one fixed host or in a container. */
+const NOT_LOCAL = /^(?:echo|printf|logger|p?grep|ssh|kubectl|docker|podman)$/;
 /** The options of shells, `su` and `flock` whose value is shell text. */
 const SCRIPT_OPTION = /^(?:-[a-z]*c|--command)$/;
 const OPTION_WITH_VALUE = /^(?:-[a-zA-Z]*[wE]|--(?:timeout|wait|conflict-exit-code))$/;
