@@ -125,6 +125,18 @@ describe.each([
       expect(q.claim()).toBe("ax");
     });
 
+    it("without a group waits for its own delay", () => {
+      const q = new Queue(reloads);
+      q.configure({ blockOnDead: true });
+      q.push("a1", LATEST);
+      q.claim();
+      q.push("a2", { ...LATEST, delayMs: 5_000 });
+      q.nack("a1", "dead");
+      expect(q.claim()).toBe("");
+      q.pass(5_000);
+      expect(q.claim()).toBe("a2");
+    });
+
     it("takes the place of an item whose worker crashes", () => {
       const q = superseded();
       q.run({ kind: "lease.revoke", lease: "a" });
