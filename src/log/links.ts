@@ -90,6 +90,8 @@ export class Links {
   readonly #loading = new Map<NodeId, boolean | undefined>();
   /** A random number that identifies this process. */
   readonly #process: number;
+  /** True once this process has received a heartbeat from another node. */
+  #hasFollowed = false;
   #identity: PeerIdentity | null = null;
   #configuration: Configuration = { members: [], outgoingVoters: [], removed: [] };
 
@@ -373,8 +375,9 @@ export class Links {
       joins: request => this.#joins(request),
       received: (from, message) => {
         const { mayVote } = this.#opened.admission;
-        if (mayVote && this.#opened.admission.isRecorded(from))
-          this.#opened.events.received(message);
+        if (!mayVote || !this.#opened.admission.isRecorded(from)) return;
+        if (message.type === "heartbeat" && !this.#hasFollowed) this.#followed();
+        this.#opened.events.received(message);
       },
       onRequest: (from, request, answer) => this.#opened.events.requested(from, request, answer),
       bulkOffered: (_from, offer, decide) => this.#opened.events.snapshotOffered(offer, decide),
@@ -439,10 +442,20 @@ export class Links {
    * if an operator has set the member's next address in advance.
    */
   #reachedAt(address: Address): void {
+    if (this.#hasFollowed) return;
     const { admission, identity } = this.#opened;
     const own = this.#configuration.members.find(({ id }) => id === identity.nodeId);
     const urls = own === undefined ? null : this.#addresses.movedTo(own, address);
     if (urls !== null) admission.movedTo(identity.nodeId, urls);
+  }
+
+  /**
+   * Leaves this node's address to the leader that has reached it. If that leader records no move,
+   * it knows that an operator has set the next address. A restart has made this node forget that.
+   */
+  #followed(): void {
+    this.#hasFollowed = true;
+    this.#opened.admission.left(this.#opened.identity.nodeId);
   }
 
   /**

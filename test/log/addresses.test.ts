@@ -132,6 +132,33 @@ test("a leader does not replace its next URL with the URL in its flags", () => {
   expect(cluster.up.map(node => urlOf(node, leader.name))).toEqual([next, next, next]);
 });
 
+test("a member that restarts before its move keeps its next URL when it leads", () => {
+  const cluster = new Cluster(["a", "b", "c"]);
+  cluster.startAll();
+  cluster.append("one");
+  cluster.untilAllHave("one");
+  const [leader, [moving, other]] = [cluster.leader(), cluster.followers() as [TestNode, TestNode]];
+  const next = `http://${moving.name}:2480`;
+  const { nodeId: member } = moving.running.status();
+  leader.running.changeMembers({ kind: "update", member, peerUrls: [next] }, () => {});
+  cluster.until(() => cluster.up.every(node => urlOf(node, moving.name) === next), "the change");
+  cluster.advance(3_000);
+  moving.kill();
+  moving.start();
+  cluster.append("two");
+  cluster.untilAllHave("two");
+  cluster.advance(5_000);
+  leader.running.transferLeadership(member, () => {});
+  cluster.until(() => cluster.serving() === moving, "the transfer");
+  // The restarted follower reaches the new leader at the former URL.
+  for (let restarts = 0; restarts < 2; restarts++) {
+    other.kill();
+    other.start();
+    cluster.advance(5_000);
+  }
+  expect(urlOf(moving, moving.name)).toBe(next);
+});
+
 test("a member tells a peer that cannot connect back from a peer that is down", () => {
   const cluster = new Cluster(["a", "b", "c"]);
   cluster.startAll();
