@@ -59,8 +59,8 @@ async function answersAt(origin: string, signal: AbortSignal): Promise<Answer[]>
 }
 
 /**
- * Groups the nodes by cluster. IDs derive from the settings, so nodes with default settings all have
- * the same IDs. Two processes that claim to be the same member therefore count as two clusters.
+ * Groups the nodes by cluster. IDs derive from the settings, so all nodes with the default settings
+ * have equal IDs. Two processes that claim to be the same member therefore count as two clusters.
  */
 function byCluster(answers: readonly Answer[]): Map<string, string[]> {
   const instances = new Map<string, string[]>();

@@ -152,7 +152,7 @@ function endOf(first: Event, all: readonly Event[]): string {
   const subject = subjectOf(first);
   // The warning also ends when the items expire, or when they have been dead for a day.
   if (first.code === DEAD_ITEMS)
-    return `Closed: ${subject} contains no items that died in the last 24 hours. Older dead items may remain, and items that expired or were deleted have not been processed.`;
+    return `Closed: ${subject} contains no items that died in the last 24 hours. Older dead items may remain. Failed items may have succeeded on a retry, but items that expired or were deleted have not been processed.`;
   const problems = all.map(event => code(event.code)).join(" and ");
   switch (first.ending) {
     case "succeeded":

@@ -178,7 +178,10 @@ export function retryItems(chosen: Chosen): Action {
     title: `Retry ${isMixed ? `delayed items${partText(chosen)}` : chosenText(chosen)}`,
     name,
     extent: isMixed
-      ? extentOf(chosen, amount => `This retries the failed items among ${amount}.`)
+      ? extentOf(
+          chosen,
+          amount => `This retries the failed items among ${amount}, or all if you tick the box.`,
+        )
       : extentOf(chosen),
     effects: [
       state === "dead"

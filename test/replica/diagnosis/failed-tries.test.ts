@@ -135,6 +135,27 @@ test("standbys that poll stay quiet for a week", () => {
   }
 });
 
+test.each([
+  ["a service's deployments", 5_000, "hold-long notice"],
+  ["a task's long turns", 10 * MINUTE, "hold-long warning"],
+])("after %s, with gaps of %i ms, a week of tries causes %s", (_, gapMs, listed) => {
+  const w = new Task({}, 1);
+  for (const heldMs of [30 * MINUTE, 20_000, 30 * MINUTE, 30 * MINUTE]) {
+    const key = w.take();
+    w.pass(heldMs);
+    w.do("lock.release", { key });
+    w.pass(gapMs);
+  }
+  w.take();
+  w.pass(2 * MINUTE);
+  w.try();
+  for (let days = 0; days < 7; days++) {
+    w.pass(24 * HOUR);
+    w.try();
+    expect(w.listed()).toEqual([listed]);
+  }
+});
+
 test("the tries of many locks displace the stalest entry", () => {
   const w = new Task({}, 1);
   w.hung(0);

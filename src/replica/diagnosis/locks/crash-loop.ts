@@ -33,7 +33,7 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
     one => one !== undefined && isLoop(moment, facts, one),
   );
   if (terms === undefined) return null;
-  const { count, firstEndMs, longestMs, error } = terms;
+  const { count, firstEndMs, lastEndMs, longestMs, error } = terms;
   const { summary, advice } = isPermanent ? PERMANENT : ELECTION;
   const last = state.lockQueues.get(name)?.recent()[0];
   const how = last?.reason === "expired" ? ", whose lease expired" : "";
@@ -51,7 +51,7 @@ export function crashLoop(state: ReadonlyState, moment: Moment, facts: LockFacts
     severity: "warning",
     ...stated(
       summary,
-      `In ${formatDuration(sinceMs)}, ${count} terms in a row have ended, each within ${formatDuration(Math.ceil(longestMs / 1_000) * 1_000)}.${who === undefined ? "" : `${who}${how}.`}${why}`,
+      `In ${formatDuration(lastEndMs - firstEndMs)}, ${count} terms in a row have ended, each within ${formatDuration(Math.ceil(longestMs / 1_000) * 1_000)}.${who === undefined ? "" : `${who}${how}.`}${why}`,
     ),
     sinceMs,
     waitingCount: facts.waiterCount,

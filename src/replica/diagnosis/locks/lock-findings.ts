@@ -30,9 +30,9 @@ const ASK: FirstStep = {
   reason: "held for too long",
 };
 
-/** A standby that polls looks exactly like a task that skips its turns. */
+/** A standby that polls can look like a task that skips its turns. */
 const KEPT =
-  " If this is normal, use holdfast expect --hold, or holdfast expect --permanent for a lock that is meant to be kept.";
+  " If this is normal, use holdfast expect --hold TIME lock NAME, or holdfast expect --permanent lock NAME for a lock that is meant to be kept.";
 /** A service with a standby looks exactly like a hung holder with a waiter. */
 const STANDBYS =
   " If this is normal, use holdfast expect with --hold, or with --permanent for standbys.";

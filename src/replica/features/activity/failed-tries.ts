@@ -23,6 +23,7 @@ const MIN_RECENT_MS = 600_000;
 const LATE = 1.5;
 /** A longer gap than that of a daily task suggests no further try. */
 const MAX_GAP_MS = 25 * 3_600_000;
+const KEPT_SHARE = 0.95;
 
 interface Tries {
   /** The create revision of the first holder. */
@@ -31,6 +32,20 @@ interface Tries {
   readonly lastMs: number;
   /** The longest interval between the tries. The grant counts as the first try. */
   readonly gapMs: number;
+  /** The result of `wasKept` at the first try, because the lock's history expires later. */
+  readonly isStandby: boolean;
+}
+
+/**
+ * Whether long holds have followed each other almost without a gap. Deployments of a service with a
+ * polling standby leave such a history, whereas a task's lock is free between its turns.
+ */
+function wasKept(state: ReadonlyState, { request }: ActiveRequest): boolean {
+  const recent = state.lockQueues.get(request.name)?.recent() ?? [];
+  const holdsMs = recent.map(past => past.endedMs - past.sinceMs);
+  const keptMs = holdsMs.reduce((sum, ms) => sum + (ms >= MIN_HELD_MS ? ms : 0), 0);
+  const spanMs = request.grantedMs - (recent.at(-1)?.sinceMs ?? 0);
+  return keptMs > KEPT_SHARE * spanMs;
 }
 
 export class FailedTries {
@@ -40,11 +55,13 @@ export class FailedTries {
     const { holder } = lockFacts(state, name);
     const nowMs = state.clusterTimeMs;
     if (holder === undefined || nowMs - holder.request.grantedMs < MIN_HELD_MS) return;
-    const { lastMs = holder.request.grantedMs, gapMs = 0 } = this.#during(holder) ?? {};
+    const before = this.#during(holder);
+    const { lastMs = holder.request.grantedMs, gapMs = 0 } = before ?? {};
+    const isStandby = before?.isStandby ?? wasKept(state, holder);
     const longestMs = nowMs - lastMs > MAX_GAP_MS ? 0 : Math.max(gapMs, nowMs - lastMs);
     // The deletion moves the name to the end, so that a full table drops the stalest entry.
     this.#tries.delete(name);
-    const tries = { holder: holder.createRevision, lastMs: nowMs, gapMs: longestMs };
+    const tries = { holder: holder.createRevision, lastMs: nowMs, gapMs: longestMs, isStandby };
     dropOldest(this.#tries.set(name, tries));
   }
 
@@ -52,10 +69,13 @@ export class FailedTries {
     if (heldMs <= MAX_TRY_MS) this.tryFailed(state, name);
   }
 
-  /** Returns the age of the last try that this holder has blocked, or null unless it is recent. */
+  /**
+   * Returns the age of the last try that this holder has blocked. Returns null unless that try is
+   * recent, or if it probably comes from a standby.
+   */
   recentAgeMs(holder: ActiveRequest, nowMs: number): number | null {
     const tries = this.#during(holder);
-    if (tries === undefined) return null;
+    if (tries === undefined || tries.isStandby) return null;
     const ageMs = Math.max(0, nowMs - tries.lastMs);
     return ageMs <= Math.max(MIN_RECENT_MS, LATE * tries.gapMs) ? ageMs : null;
   }
