@@ -45,7 +45,8 @@ describe.each([3, 300])("with %i requests a millisecond apart", count => {
   ])("%s waits for no earlier round trip", (_, size, role, request, trips) => {
     const cluster = distant(size);
     const node = role === "leader" ? cluster.leader() : (cluster.followers()[0] as TestNode);
-    expect(slowest(cluster, node, request, count)).toBeLessThanOrEqual(trips);
+    for (let again = 0; again < 3; again++)
+      expect(slowest(cluster, node, request, count)).toBeLessThanOrEqual(trips);
   });
 });
 

@@ -43,7 +43,7 @@ function world() {
     for (let n = 0; n < commands; n += 1) batcher.add(TERM, command, contributor);
     batcher.flush();
   };
-  return { log, told, batcher, turn, now };
+  return { log, told, batcher, turn, now, breaks };
 }
 
 test("a new format does not let a later command overtake a rejected command", () => {
@@ -131,6 +131,19 @@ describe("group commit: an entry", () => {
       expect(appended).toHaveBeenCalledTimes(2 * round);
       s.loop.advance(6);
     }
+  });
+
+  test("is appended at once when a break joins it, and the break counts from its arrival", () => {
+    const { log, turn, now, breaks } = world();
+    turn(10);
+    turn(1);
+    const head = { ...new EntryBuilder(nodeBytes).headOf(COMMAND), imposesDeadline: true };
+    const headOf = vi.spyOn(EntryBuilder.prototype, "headOf").mockReturnValue(head);
+    onTestFinished(() => headOf.mockRestore());
+    const added = vi.spyOn(breaks, "add");
+    now.clusterMs += 3;
+    turn(1);
+    expect([log.entries, added.mock.calls]).toEqual([2, [[now.clusterMs]]]);
   });
 
   // Deadlines count from these times, so they must not precede a command's arrival.
