@@ -75,7 +75,11 @@ export class FairCalls {
   constructor({ clock, coordinator, limits = API_LIMITS }: FairCallsOptions) {
     this.#coordinator = coordinator;
     this.#keysIn = coordinator && (range => coordinator.keysIn(range));
-    this.#writes = new WriteQueue(clock, limits, () => coordinator?.commitDistanceMs?.() ?? 0);
+    this.#writes = new WriteQueue(
+      clock,
+      limits,
+      isWorstCase => coordinator?.commitDistanceMs?.(isWorstCase) ?? 0,
+    );
   }
 
   /** How long the oldest call in each queue has waited, or 0 for an empty queue. */

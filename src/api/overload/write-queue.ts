@@ -56,7 +56,7 @@ const needsWindow = ({ largeBytes, isHeavy }: Write): boolean => largeBytes > 0 
 export class WriteQueue {
   readonly #clock: Clock;
   readonly #limits: ApiLimits;
-  readonly #distanceMs: () => number;
+  readonly #distanceMs: (isWorstCase?: boolean) => number;
   readonly #bytes = new ByteWindow();
   readonly #work = new WorkWindow();
   readonly #large: Lane = new CallQueue();
@@ -67,7 +67,7 @@ export class WriteQueue {
   #cancelExpiry: Cancel | null = null;
 
   /** For `distanceMs`, see `Coordinator.commitDistanceMs`. */
-  constructor(clock: Clock, limits: ApiLimits, distanceMs: () => number) {
+  constructor(clock: Clock, limits: ApiLimits, distanceMs: (isWorstCase?: boolean) => number) {
     this.#clock = clock;
     this.#limits = limits;
     this.#distanceMs = distanceMs;
@@ -149,7 +149,7 @@ export class WriteQueue {
       const isApplied = typeof ending === "object";
       if (isApplied && write.isHeavy) this.#work.measure(ending.applyMs, nowMs);
       if (ending !== "rejected" && write.largeBytes > 0)
-        this.#bytes.measure(flight, isApplied, nowMs, this.#distanceMs());
+        this.#bytes.measure(flight, isApplied, nowMs, this.#distanceMs(true));
       this.#startNext();
     });
   }

@@ -71,7 +71,7 @@ export class WorkWindow {
   #inFlight = 0;
 
   hasRoom(maxWrites: number, distanceMs: number): boolean {
-    // Between near nodes, the time for the distance becomes a queue, so slow writes get less of it.
+    // Each of the four measurements in a distance can include the wait for a write being applied.
     const budgetMs = QUEUE_MS + Math.max(0, distanceMs - 4 * this.#applyMs);
     const inFlight = this.#inFlight;
     return inFlight < Math.min(maxWrites, this.#writes) && inFlight * this.#applyMs < budgetMs;

@@ -466,10 +466,11 @@ export interface Coordinator {
   /** Returns the number of keys in a range on this node, as an estimate of the cost of a scan. */
   keysIn(range: KeyRange): number;
   /**
-   * Estimates how long a write from this node may take in an idle cluster. The node sends
-   * probes only while this method is being called.
+   * Estimates how long a write from this node takes in an idle cluster. The worst case
+   * also covers a rise to the allowed round trip. The node sends probes only while this method is
+   * being called.
    */
-  commitDistanceMs?(): number;
+  commitDistanceMs?(isWorstCase?: boolean): number;
   /** The queue of the reads that have a `source`. */
   readonly expensiveReads?: {
     /** How long the oldest read has waited for its turn, or 0 if no read is queued. */

@@ -4,102 +4,105 @@ import { Distance, type DistancePorts } from "../../../src/replica/kernel/clock/
 import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
+const STANDBY = 9;
+/** Node 1 measures. The lists describe the voters from node 1 on. Null means down. */
 const NEAR = {
   electionTimeoutMs: 500,
-  toLeaderMs: 0,
-  ownSyncMs: 0,
-  /** If there are followers, this node is the leader. */
-  followers: [] as { id: number; match: number; syncMs: number }[],
-  /** Null if the request fails. */
-  leaderSyncMs: 0 as number | null,
+  leader: 1,
+  roundTripsMs: [0, 2, 2] as (number | null)[],
+  syncsMs: [0, 0, 0],
 };
 
 function measuring(changes: Partial<typeof NEAR> = {}) {
   const loop = new VirtualEventLoop();
   const model = { ...NEAR, ...changes };
   const answers = new Map<number, unknown>();
-  let probes = 0;
+  const probed: number[] = [];
   const distance = new Distance({
     log: {
-      status: () => ({
-        nodeId: 1,
-        leader: model.followers.length > 0 ? 1 : 2,
-        followers: model.followers,
-        syncMs: model.ownSyncMs,
-      }),
+      members: () => [
+        ...model.roundTripsMs.map((_, at) => ({ id: at + 1, role: "voter" })),
+        { id: STANDBY, role: "learner" },
+      ],
+      status: () => ({ nodeId: 1, leader: model.leader, syncMs: model.syncsMs[0] }),
     },
     rpc: {
       serve({ code }: { code: number }, handler: (request: "sync", respond: unknown) => void) {
         handler("sync", (reply: unknown) => answers.set(code, reply));
       },
-      call(
-        node: number,
-        _method: unknown,
-        _request: unknown,
-        done: (reply: number | null) => void,
-      ) {
-        probes++;
-        const syncMs = model.followers.find(({ id }) => id === node)?.syncMs ?? model.leaderSyncMs;
-        loop.after(model.toLeaderMs, () => done(syncMs));
+      call(id: number, _method: unknown, _request: unknown, done: (reply: unknown) => void) {
+        probed.push(id);
+        const ms = model.roundTripsMs[id - 1];
+        loop.after(ms ?? 0, () => done(ms === null ? null : (model.syncsMs[id - 1] ?? 0)));
       },
     },
     time: { nowMs: () => loop.monotonicMs() },
     limits: model,
   } as unknown as DistancePorts);
-  const after = (ms: number): number => {
+  /** Returns the measured estimate, and the estimate that allows for a change of distance. */
+  const after = (ms: number): number[] => {
     for (let left = ms; left > 0; left -= 100) {
-      distance.commitMs();
+      distance.commitMs(false);
       loop.advance(100);
     }
-    return distance.commitMs();
+    return [distance.commitMs(false), distance.commitMs(true)];
   };
-  return { after, model, loop, answers, probes: () => probes };
+  return { after, model, loop, answers, probed };
 }
 
-test.each<[string, Partial<typeof NEAR>, number]>([
-  ["a tenth of the default election timeout", {}, 50],
-  ["a tenth of a longer timeout", { electionTimeoutMs: 1_500 }, 150],
-  ["a shorter timeout like the default", { electionTimeoutMs: 100 }, 50],
-  ["at most 300 ms for a very long timeout", { electionTimeoutMs: 50_000 }, 300],
-  ["the way to the leader", { toLeaderMs: 10 }, 60],
-  ["a leader that does not answer as far away", { leaderSyncMs: null }, 100],
-  ["two syncs of its own disk if that is slower", { ownSyncMs: 10, leaderSyncMs: 1 }, 70],
-  ["two syncs of the leader's disk if that is slower", { ownSyncMs: 1, leaderSyncMs: 10 }, 70],
-  ["no more than the allowed round trip to the leader", { toLeaderMs: 400 }, 100],
-  ["at most 100 ms for a sync", { ownSyncMs: 400 }, 250],
+// biome-ignore format: one case per line.
+test.each<[string, Partial<typeof NEAR>, number[]]>([
+  ["a tenth of the default election timeout", {}, [2, 50]],
+  ["a tenth of a longer timeout", { electionTimeoutMs: 1_500 }, [2, 150]],
+  ["a shorter timeout like the default", { electionTimeoutMs: 100 }, [2, 50]],
+  ["at most 300 ms for a very long timeout", { electionTimeoutMs: 50_000 }, [2, 300]],
+  ["no measured distance on a single node", { roundTripsMs: [0] }, [0, 50]],
+  ["the farthest voter", { roundTripsMs: [0, 2, 40] }, [40, 50]],
+  ["a round trip above the allowed one", { roundTripsMs: [0, 80, 80] }, [80, 80]],
+  ["the way to the leader", { leader: 2, roundTripsMs: [0, 10, 40] }, [50, 60]],
+  ["a silent leader as far away", { leader: 2, roundTripsMs: [0, null, 2] }, [52, 100]],
+  ["two syncs of the fastest majority", { syncsMs: [1, 90, 10] }, [22, 70]],
+  ["the third disk of five", { roundTripsMs: [0, 2, 2, 2, 2], syncsMs: [1, 1, 5, 8, 9] }, [12, 60]],
+  ["a slow disk if a voter is down", { roundTripsMs: [0, null, 2], syncsMs: [1, 1, 5] }, [12, 60]],
+  ["at most twice the allowed round trip", { leader: 2, roundTripsMs: [0, 400, 400] }, [200, 200]],
+  ["at most that time for a sync", { syncsMs: [400, 400, 400] }, [202, 250]],
 ])("counts %s", (_, changes, expected) => {
-  expect(measuring(changes).after(500)).toBe(expected);
-});
-
-test("a leader counts the disk of its most advanced follower, but no way to that follower", () => {
-  const followers = [
-    { id: 2, match: 5, syncMs: 90 },
-    { id: 3, match: 9, syncMs: 20 },
-  ];
-  expect(measuring({ followers, toLeaderMs: 30 }).after(500)).toBe(90);
-});
-
-test("the leader counts as far away until its first answer", () => {
-  expect(measuring().after(0)).toBe(100);
+  expect(measuring(changes).after(500)).toEqual(expected);
 });
 
 test.each([
   [2, 40],
   [40, 2],
 ])("follows a change from %i to %i ms with the next probe", (beforeMs, afterMs) => {
-  const node = measuring({ toLeaderMs: beforeMs });
+  const node = measuring({ leader: 2, roundTripsMs: [0, beforeMs, 2] });
   node.after(500);
-  node.model.toLeaderMs = afterMs;
-  expect(node.after(600)).toBe(50 + afterMs);
+  node.model.roundTripsMs = [0, afterMs, 2];
+  expect(node.after(600)).toEqual([2 * afterMs, 50 + afterMs]);
 });
 
-test("probes once a second, and only while the estimate is in use", () => {
+test("a queue that builds up during a load counts as at most the allowed round trip", () => {
+  const node = measuring();
+  node.after(500);
+  node.model.roundTripsMs = [0, 90, 90];
+  expect(node.after(60_000)).toEqual([50, 50]);
+  node.loop.advance(11_000);
+  expect(node.after(500)).toEqual([90, 90]);
+});
+
+test.each([[[0, 2]], [[0, 2, null]]])("forgets a voter that is removed or down: %j", later => {
+  const node = measuring({ roundTripsMs: [0, 2, 80] });
+  node.after(500);
+  node.model.roundTripsMs = later;
+  expect(node.after(600)).toEqual([2, 50]);
+});
+
+test("probes the other voters once a second, and only while the estimate is in use", () => {
   const node = measuring();
   node.after(2_500);
   node.loop.advance(60_000);
-  expect(node.probes()).toBe(3);
+  expect(node.probed).toEqual([2, 3, 2, 3, 2, 3]);
 });
 
 test("tells other members how long its disk needs", () => {
-  expect(measuring({ ownSyncMs: 30 }).answers.get(RPC.syncTime)).toBe(30);
+  expect(measuring({ syncsMs: [30] }).answers.get(RPC.syncTime)).toBe(30);
 });

@@ -141,8 +141,8 @@ export class NodeCoordinator implements Coordinator {
     return keysIn(this.#core.machine, range);
   }
 
-  commitDistanceMs(): number {
-    return this.#core.distance.commitMs();
+  commitDistanceMs(isWorstCase = false): number {
+    return this.#core.distance.commitMs(isWorstCase);
   }
 
   readonly expensiveReads: NonNullable<Coordinator["expensiveReads"]> = {

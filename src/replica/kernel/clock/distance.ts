@@ -1,10 +1,10 @@
 /**
- * Estimates how long a write from this node may take if nothing is queued ahead of it. Replication
- * always counts with the longest round trip that the election timeout allows, so a change of
- * distance needs no measurement. One probe adds the way to the leader and the disks, because
- * assuming the worst for them too would triple the queue on a slow link.
+ * Estimates how long a write from this node takes if nothing is queued ahead of it, from the
+ * voters' round trips and disks. The probes are urgent messages, so they do not wait behind log
+ * entries. They are sent only while the estimate is in use.
  */
 import { DEFAULT_ELECTION_TIMING } from "../../../base/election-timing.js";
+import type { NodeId } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import type { Method } from "../rpc/method.js";
 import type { PeerRpc } from "../rpc/peer-rpc.js";
@@ -12,10 +12,11 @@ import { RPC } from "../rpc/wire.js";
 import type { NodeTime } from "./time.js";
 
 const PROBE_EVERY_MS = 1_000;
+/** After this time without probes, the queues are empty. */
+const IDLE_MS = 10_000;
 /** No sites are farther apart. A longer election timeout allows for stalls, not for distance. */
 const MAX_ROUND_TRIP_MS = 300;
 
-/** Members that run 0.11.0 send this request to every voter. */
 const SYNC_TIME: Method<"sync", number> = {
   code: RPC.syncTime,
   isUrgent: true,
@@ -26,19 +27,26 @@ const SYNC_TIME: Method<"sync", number> = {
 };
 
 export interface DistancePorts {
-  readonly log: Pick<ReplicatedLog, "status">;
+  readonly log: Pick<ReplicatedLog, "members" | "status">;
   readonly rpc: Pick<PeerRpc, "call" | "serve">;
   readonly time: Pick<NodeTime, "nowMs">;
   readonly limits: { readonly electionTimeoutMs: number };
 }
 
+interface Sample {
+  readonly roundTripMs: number;
+  /** The shortest round trip since the node was last idle. Queues lengthen the other samples. */
+  readonly shortestMs: number;
+  readonly syncMs: number;
+}
+
 export class Distance {
   readonly #ports: DistancePorts;
   readonly #allowedMs: number;
-  /** A leader that has not answered, such as one that runs 0.10.0, counts as far away. */
-  #toLeaderMs = Number.POSITIVE_INFINITY;
-  #syncMs = 0;
+  /** The other voters that have answered their last probe. */
+  readonly #samples = new Map<NodeId, Sample>();
   #probedMs = Number.NEGATIVE_INFINITY;
+  #own = { leader: null as NodeId | null, majority: 1, syncMs: 0 };
 
   constructor(ports: DistancePorts) {
     this.#ports = ports;
@@ -49,27 +57,40 @@ export class Distance {
     ports.rpc.serve(SYNC_TIME, (_, respond) => respond(ports.log.status().syncMs ?? 0));
   }
 
-  commitMs(): number {
+  /** In the worst case, replication takes at least the allowed round trip. */
+  commitMs(isWorstCase: boolean): number {
     if (this.#ports.time.nowMs() - this.#probedMs >= PROBE_EVERY_MS) this.#probe();
-    // A longer measurement is more likely a queue, which more writes in flight would lengthen.
-    const toLeaderMs = Math.min(this.#toLeaderMs, this.#allowedMs);
-    const syncMs = Math.min(this.#syncMs, 2 * this.#allowedMs);
+    const { leader, majority, syncMs } = this.#own;
+    const samples = [...this.#samples.values()];
+    // A much longer time is more likely a queue, which more writes in flight would lengthen.
+    const capped = (ms: number): number => Math.min(ms, 2 * this.#allowedMs);
+    // Every commit needs the farthest voter while the nearer ones are down or catching up.
+    const limitMs = capped(Math.max(this.#allowedMs, ...samples.map(one => one.shortestMs)));
+    const farthestMs = isWorstCase ? limitMs : Math.max(0, ...samples.map(one => one.roundTripMs));
+    const toLeaderMs = leader === null ? 0 : (this.#samples.get(leader)?.roundTripMs ?? limitMs);
+    const syncsMs = [syncMs, ...samples.map(one => one.syncMs)].sort((a, b) => a - b);
     // An entry may wait for the sync that is in progress before its own sync begins.
-    return toLeaderMs + this.#allowedMs + 2 * syncMs;
+    const diskMs = 2 * capped(syncsMs.slice(0, majority).at(-1) ?? 0);
+    return Math.min(toLeaderMs, limitMs) + Math.min(farthestMs, limitMs) + diskMs;
   }
 
   #probe(): void {
     const { log, rpc, time } = this.#ports;
     const sentMs = time.nowMs();
+    const wasIdle = sentMs - this.#probedMs > IDLE_MS;
     this.#probedMs = sentMs;
-    const { nodeId, leader, followers = [], syncMs: ownMs = 0 } = log.status();
-    // A leader's commits also wait for the disk of its most advanced follower.
-    const peer = followers.toSorted((a, b) => b.match - a.match)[0]?.id ?? leader;
-    if (peer === null) return;
-    rpc.call(peer, SYNC_TIME, "sync", syncMs => {
-      const roundTripMs = syncMs === null ? Number.POSITIVE_INFINITY : time.nowMs() - sentMs;
-      this.#toLeaderMs = leader === nodeId ? 0 : roundTripMs;
-      this.#syncMs = Math.max(syncMs ?? 0, ownMs);
-    });
+    const { nodeId, leader, syncMs = 0 } = log.status();
+    const voters = log.members().flatMap(({ id, role }) => (role === "voter" ? [id] : []));
+    const majority = Math.floor(voters.length / 2) + 1;
+    this.#own = { leader: leader === nodeId ? null : leader, majority, syncMs };
+    for (const id of this.#samples.keys()) if (!voters.includes(id)) this.#samples.delete(id);
+    for (const id of voters.filter(voter => voter !== nodeId))
+      rpc.call(id, SYNC_TIME, "sync", reply => {
+        const roundTripMs = time.nowMs() - sentMs;
+        const earlierMs = wasIdle ? undefined : this.#samples.get(id)?.shortestMs;
+        const shortestMs = Math.min(roundTripMs, earlierMs ?? roundTripMs);
+        if (reply === null) this.#samples.delete(id);
+        else this.#samples.set(id, { roundTripMs, shortestMs, syncMs: reply });
+      });
   }
 }
