@@ -80,13 +80,12 @@ test.each([
   expect(node.after(600)).toEqual([2 * afterMs, 50 + afterMs]);
 });
 
-test("a queue that builds up during a load counts as at most the allowed round trip", () => {
+test("a passing queue counts as the allowed round trip, but a longer route counts in full", () => {
   const node = measuring();
   node.after(500);
   node.model.roundTripsMs = [0, 90, 90];
-  expect(node.after(60_000)).toEqual([50, 50]);
-  node.loop.advance(11_000);
-  expect(node.after(500)).toEqual([90, 90]);
+  expect(node.after(20_000)).toEqual([50, 50]);
+  expect(node.after(30_000)).toEqual([90, 90]);
 });
 
 test.each([[[0, 2]], [[0, 2, null]]])("forgets a voter that is removed or down: %j", later => {

@@ -12,8 +12,8 @@ import { RPC } from "../rpc/wire.js";
 import type { NodeTime } from "./time.js";
 
 const PROBE_EVERY_MS = 1_000;
-/** After this time without probes, the queues are empty. */
-const IDLE_MS = 10_000;
+/** The shortest round trip rises by 2 ms a second, so that it follows a longer route. */
+const RISE = 0.002;
 /** No sites are farther apart. A longer election timeout allows for stalls, not for distance. */
 const MAX_ROUND_TRIP_MS = 300;
 
@@ -35,7 +35,7 @@ export interface DistancePorts {
 
 interface Sample {
   readonly roundTripMs: number;
-  /** The shortest round trip since the node was last idle. Queues lengthen the other samples. */
+  /** The shortest recent round trip. Queues lengthen the other samples. */
   readonly shortestMs: number;
   readonly syncMs: number;
 }
@@ -77,7 +77,7 @@ export class Distance {
   #probe(): void {
     const { log, rpc, time } = this.#ports;
     const sentMs = time.nowMs();
-    const wasIdle = sentMs - this.#probedMs > IDLE_MS;
+    const riseMs = RISE * (sentMs - this.#probedMs);
     this.#probedMs = sentMs;
     const { nodeId, leader, syncMs = 0 } = log.status();
     const voters = log.members().flatMap(({ id, role }) => (role === "voter" ? [id] : []));
@@ -87,8 +87,8 @@ export class Distance {
     for (const id of voters.filter(voter => voter !== nodeId))
       rpc.call(id, SYNC_TIME, "sync", reply => {
         const roundTripMs = time.nowMs() - sentMs;
-        const earlierMs = wasIdle ? undefined : this.#samples.get(id)?.shortestMs;
-        const shortestMs = Math.min(roundTripMs, earlierMs ?? roundTripMs);
+        const earlierMs = this.#samples.get(id)?.shortestMs ?? roundTripMs;
+        const shortestMs = Math.min(roundTripMs, earlierMs + riseMs);
         if (reply === null) this.#samples.delete(id);
         else this.#samples.set(id, { roundTripMs, shortestMs, syncMs: reply });
       });
