@@ -156,6 +156,14 @@ test.each([
   }
 });
 
+test("an earlier hang that was broken does not make the next hang look like a service", () => {
+  const w = new Task({}, 1);
+  w.do("lock.break", { key: w.hung(8 * HOUR), force: true });
+  w.hung();
+  w.try();
+  expect(w.listed()).toEqual(["hold-long warning"]);
+});
+
 test("the tries of many locks displace the stalest entry", () => {
   const w = new Task({}, 1);
   w.hung(0);

@@ -42,8 +42,10 @@ interface Tries {
  */
 function wasKept(state: ReadonlyState, { request }: ActiveRequest): boolean {
   const recent = state.lockQueues.get(request.name)?.recent() ?? [];
-  const holdsMs = recent.map(past => past.endedMs - past.sinceMs);
-  const keptMs = holdsMs.reduce((sum, ms) => sum + (ms >= MIN_HELD_MS ? ms : 0), 0);
+  const longMs = recent.map(past => past.endedMs - past.sinceMs).filter(ms => ms >= MIN_HELD_MS);
+  // A single earlier hang can fill the whole history of a quick task.
+  if (2 * longMs.length <= recent.length) return false;
+  const keptMs = longMs.reduce((sum, ms) => sum + ms, 0);
   const spanMs = request.grantedMs - (recent.at(-1)?.sinceMs ?? 0);
   return keptMs > KEPT_SHARE * spanMs;
 }
