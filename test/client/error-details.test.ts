@@ -67,6 +67,7 @@ test("an object without a message shows its simple fields, but not in the summar
 test("the fields of a thrown object omit secrets, getters and the elements of a buffer", () => {
   const thrown = {
     password: "hunter2",
+    pwd: "hunter2",
     Authorization: "Bearer hunter2",
     url: "postgres://app:hunter2@db/orders",
     error: Buffer.from("abc"),

@@ -9,7 +9,8 @@ const SHOWN_ERRORS = 4;
 const MAX_DEPTH = 16;
 const MAX_STACK_LENGTH = 4_096;
 const MAX_FIELDS = 32;
-const SECRET_HEADER = /(?:authorization|cookie)$/i;
+/** The names of secrets that `isSecretName` does not know. */
+const SECRET_FIELD = /(?:authorization|cookie|^(?:pass|pwd|auth|jwt))$/i;
 const GAP = " ... ";
 /** Frames of the installed client and of the runtime's hooks would displace the program's. */
 const OWN_FRAME = /node_modules[\\/]holdfast(-client)?[\\/]|node:async_hooks/;
@@ -90,7 +91,7 @@ function fieldsOf(object: unknown, prefix = ""): string[] {
     if (name === "error" && prefix === "" && typeof value === "object")
       return fieldsOf(value, "error.");
     const isSimple = ["string", "number", "bigint", "boolean"].includes(typeof value);
-    if (!isSimple || value === "" || isSecretName(name) || SECRET_HEADER.test(name)) return [];
+    if (!isSimple || value === "" || isSecretName(name) || SECRET_FIELD.test(name)) return [];
     const text = String(value).slice(0, MAX_STACK_LENGTH).replace(/\s+/g, " ");
     return `${prefix}${name}: ${maskSecrets(text)}`;
   });
