@@ -450,8 +450,8 @@ export class Links {
   }
 
   /**
-   * Leaves this node's address to the leader that has reached it. If that leader records no move,
-   * it knows that an operator has set the next address. A restart has made this node forget that.
+   * Leaves this node's address to the leader that has reached it. Unlike this node after a restart,
+   * that leader remembers whether an operator has set the next address in advance.
    */
   #followed(): void {
     this.#hasFollowed = true;
