@@ -267,7 +267,7 @@ test("a returned item holds its tenant back until the item is retried", async ()
   await open("?queue=returns&tenant=acme");
   await shows(".tenants", "a returned item, 59 min left");
   await unlock("Retry all…");
-  await shows("dialog", "among 1 item.");
+  await shows("dialog", "among 1 item,");
   await page.evaluate('document.querySelector("dialog [type=checkbox]").click()');
   await press("Retry", "dialog");
   await hides(".tenants", "a returned item");
