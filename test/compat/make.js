@@ -6,6 +6,7 @@
  * PROGRAM is the built `dist/cjs/node.cjs` of that release. A node writes some of everything,
  * and its responses are saved too. `opens.test.ts` opens each directory with another version.
  * EARLIER is the program of a release that creates the cluster, and so chooses its log format.
+ * Tests pass two reserved ports in `PORTS`, because other tests' connections take ephemeral ports.
  */
 import { execFileSync, spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -41,7 +42,7 @@ function freePort() {
 }
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-release-"));
-const [client, peer] = [await freePort(), await freePort()];
+const [client, peer] = process.env.PORTS?.split(",") ?? [await freePort(), await freePort()];
 const url = `http://127.0.0.1:${client}`;
 const peerUrl = `http://127.0.0.1:${peer}`;
 const dataFlag = `--data-dir=${join(directory, "n1")}`;

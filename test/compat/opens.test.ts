@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster } from "../e2e/harness/cluster.js";
+import { freePorts } from "../e2e/harness/ports.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
 import { variations } from "../effort.js";
 import {
@@ -68,13 +69,9 @@ const ROLLBACKS = (process.env.TEST_SECOND_RUNTIME === "1" ? [] : variations(RET
       mkdirSync(folder);
       const { server, offline } = await programsOf(release);
       const { server: first } = await programsOf(creator);
-      await promisify(execFile)(process.execPath, [
-        MAKE,
-        PROGRAMS.server,
-        "current",
-        folder,
-        first,
-      ]);
+      const env = { ...process.env, PORTS: (await freePorts(2)).join() };
+      const words = [MAKE, PROGRAMS.server, "current", folder, first];
+      await promisify(execFile)(process.execPath, words, { env });
       return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
     },
   }),
