@@ -7,6 +7,7 @@ import { createWriteStream } from "node:fs";
 import { open, readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Writable } from "node:stream";
+import { finished } from "node:stream/promises";
 
 /** A temporary file that has not grown for this long is assumed to belong to a killed process. */
 const ABANDONED_MS = 3_600_000;
@@ -29,12 +30,15 @@ export async function writeDurably<Result>(
   // Give the temporary file a unique name, because several hosts may be writing to `path` in a
   // shared directory.
   const part = `${path}.${randomBytes(4).toString("hex")}.part`;
+  const into = createWriteStream(part, { mode: 0o600, flush: true });
   try {
-    const result = await write(createWriteStream(part, { mode: 0o600, flush: true }));
+    const result = await write(into);
     await rename(part, path).catch(error => Promise.reject(new FileError(error.message)));
     await syncDirectory(dirname(path));
     return result;
   } catch (error) {
+    // The stream may still be opening, and would then create the file after its removal.
+    await finished(into.destroy()).catch(() => {});
     await rm(part, { force: true }).catch(() => {});
     throw error;
   }

@@ -19,9 +19,11 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Writable } from "node:stream";
 import { rootCertificates } from "node:tls";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { saveBackup } from "../../src/cli/backup/save.js";
+import { writeDurably } from "../../src/cli/durable-file.js";
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-save-"));
 const at = (name: string): string => join(directory, name);
@@ -126,6 +128,13 @@ test("a backup that breaks off leaves the former one, and nothing beside it", as
   expect(await save(at("kept/file"))).toHaveProperty("failure.code", "UNAVAILABLE");
   expect(readFileSync(at("kept/file"), "utf8")).toBe("old");
   expect(readdirSync(at("kept"))).toEqual(["file"]);
+});
+
+test("a write that fails at once closes its temporary file before removing it", async () => {
+  mkdirSync(at("early"));
+  const write = vi.fn((_into: Writable) => Promise.reject(new Error("early")));
+  await expect(writeDurably(at("early/file"), write)).rejects.toThrow("early");
+  expect([write.mock.calls[0]?.[0].closed, readdirSync(at("early"))]).toEqual([true, []]);
 });
 
 test("an aborted backup is not saved, even if a proxy ends the response normally", async () => {
