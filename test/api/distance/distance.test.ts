@@ -25,7 +25,7 @@ const RECORDED = new Map(
 const TOLERANCE = 0.1;
 const TOLERANCE_MS = 2;
 
-/** The figures that replace those of release 0.10.0. */
+/** These figures replace the recorded figures of release 0.10.0. */
 const REVISED: Readonly<Record<string, Figures>> = {
   // On a saturated link, the queue is as long as the horizon, which allows for distant nodes.
   "10 Mbit/s/leader/small writes": { done: 115, failed: 0, meanMs: 87 },
