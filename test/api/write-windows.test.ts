@@ -2,6 +2,7 @@
 import type { OperationName } from "holdfast-protocol";
 import { expect, test } from "vitest";
 import { FairCalls } from "../../src/api/overload/calls.js";
+import { horizonMs } from "../../src/api/overload/write-windows.js";
 import type { CallContext, Connection, Outcome } from "../../src/replica/coordinator/index.js";
 import { VirtualEventLoop } from "../../src/testing/virtual-loop.js";
 
@@ -116,7 +117,7 @@ test.each([
   expect(link.flight.done * heavyMs).toBeGreaterThan(8_000);
 });
 
-test("slow writes between near nodes do not fill the allowed distance", () => {
+test("slow writes that delay the probes do not pass for distance", () => {
   const link = pipeline(120);
   Object.assign(link.model, { distanceMs: 1, heavyMs: 40 });
   link.flood(128, DELETE);
@@ -183,4 +184,8 @@ test.each([
   Object.assign(link.model, { outcome: failed(code), isApplied: false, distanceMs: 5_000 });
   link.burst(1, put(20_000));
   expect(link.burst(50, put(20_000))).toBe(started);
+});
+
+test("the worst case raises the horizon of near nodes, and never lowers that of distant nodes", () => {
+  expect([horizonMs(2, 50), horizonMs(50, 50), horizonMs(100, 100)]).toEqual([75, 105, 180]);
 });

@@ -14,7 +14,7 @@ import type { Source } from "../../base/fair-queue.js";
 import { LinkedList } from "../../base/linked-list.js";
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { ApiLimits } from "../limits.js";
-import { ByteWindow, type Flight, WorkWindow } from "./write-windows.js";
+import { ByteWindow, type Flight, horizonMs, WorkWindow } from "./write-windows.js";
 
 /** The memory that a queued call needs in addition to its values. */
 const CALL_BYTES = 4 * 1024;
@@ -148,8 +148,10 @@ export class WriteQueue {
       const nowMs = this.#clock.monotonicMs();
       const isApplied = typeof ending === "object";
       if (isApplied && write.isHeavy) this.#work.measure(ending.applyMs, nowMs);
-      if (ending !== "rejected" && write.largeBytes > 0)
-        this.#bytes.measure(flight, isApplied, nowMs, this.#distanceMs(true));
+      if (ending !== "rejected" && write.largeBytes > 0) {
+        const withinMs = horizonMs(this.#distanceMs(), this.#distanceMs(true));
+        this.#bytes.measure(flight, isApplied, nowMs, withinMs);
+      }
       this.#startNext();
     });
   }

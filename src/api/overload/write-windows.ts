@@ -12,6 +12,10 @@ const DISTANCE_GAIN = 1.5;
 const FIRST_WRITES = 2;
 const FORGET_AFTER_MS = 30_000;
 
+/** The worst case is a floor, so that the window does not depend on a timely measurement. */
+export const horizonMs = (distanceMs: number, worstCaseMs: number): number =>
+  Math.max(DISTANCE_GAIN * distanceMs + QUEUE_MS, DISTANCE_GAIN * worstCaseMs);
+
 /** One write's share of the `ByteWindow`. */
 export interface Flight {
   readonly bytes: number;
@@ -48,9 +52,8 @@ export class ByteWindow {
   }
 
   /** Adjusts the window to the rate of delivery during a write that was applied or timed out. */
-  measure(flight: Flight, isApplied: boolean, nowMs: number, distanceMs: number): void {
+  measure(flight: Flight, isApplied: boolean, nowMs: number, horizonMs: number): void {
     if (isApplied) this.#delivered += flight.bytes;
-    const horizonMs = Math.max(DISTANCE_GAIN * distanceMs, QUEUE_MS);
     const intervalMs = Math.max(1, nowMs - flight.startedMs);
     const bytesPerMs = (this.#delivered - flight.deliveredBytes) / intervalMs;
     const size = bytesPerMs * horizonMs;
