@@ -2,6 +2,7 @@
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { API_LIMITS } from "../../src/api/limits.js";
+import { nodeClock } from "../../src/server/ports/index.js";
 import { type NodeUnderTest, startNode } from "./node-under-test.js";
 
 let node: NodeUnderTest;
@@ -133,15 +134,24 @@ describe.each(["/v1/watch?key=a", "/v2/keys/a?wait=true"])("%s behind an unsent 
   });
 
   test("fails and never starts if the node stops first", async () => {
-    const other = await startNode();
+    // A busy machine may need longer to send the first response than a stopping node waits for it,
+    // so the node's timers fire only once both responses have arrived.
+    let releaseTimers = () => {};
+    const released = new Promise<void>(resolve => {
+      releaseTimers = resolve;
+    });
+    const after = (ms: number, fire: () => void) =>
+      nodeClock.after(ms, () => void released.then(fire));
+    const other = await startNode({ clock: { ...nodeClock, after } });
     const line = await behindUnsentResponse(other);
     const stopped = other.stop();
     await expect
       .poll(() => other.ask("GET", "/version").then(({ status }) => status, String))
       .not.toBe(200);
     line.socket.resume();
-    await stopped;
     await expect.poll(() => statuses(line)).toEqual(["200", expect.stringMatching(/^50/)]);
+    releaseTimers();
+    await stopped;
     expect(other.coordinator.calls).toHaveLength(1);
   });
 });
