@@ -48,7 +48,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: "holdfast:0.12.0"
+              image: "holdfast:0.13.0"
               command: [sh, -ec]
               args:
                 - |

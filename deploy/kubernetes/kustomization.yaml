@@ -10,7 +10,7 @@ images:
   # Set this to the location of the image that you built from deploy/Dockerfile.
   - name: holdfast
     newName: registry.example.com/holdfast
-    newTag: 0.12.0
+    newTag: 0.13.0
 # Uncomment the following lines once the cluster is running, and before a restore. Otherwise, the
 # pods start an empty cluster if all of their volumes are empty.
 # patches:

@@ -32,7 +32,7 @@ metadata:
   name: holdfast
   labels: { app.kubernetes.io/name: holdfast }
   # The chart compares this value to find out whether an upgrade restarts the pods.
-  annotations: { holdfast/rollout-checksum: "e3a30e755938baad" }
+  annotations: { holdfast/rollout-checksum: "e7776e4db637ec5d" }
 spec:
   serviceName: holdfast-nodes
   # Changing the number of replicas also requires `holdfast member add` or `member remove`.
@@ -67,7 +67,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: holdfast }
       containers:
         - name: holdfast
-          image: "holdfast:0.12.0"
+          image: "holdfast:0.13.0"
           env:
             - name: HOLDFAST_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

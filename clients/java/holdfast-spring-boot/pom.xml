@@ -7,7 +7,7 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.12.0</version>
+    <version>0.13.0-dev</version>
   </parent>
 
   <artifactId>holdfast-spring-boot</artifactId>
