@@ -43,4 +43,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "With blockOnDead, a new value of a dead item runs before the rest of its group.",
     ],
   },
+  {
+    format: 13,
+    release: "0.13.0",
+    enables: ["A lock cannot use the lease that was created for another lock."],
+  },
 ];

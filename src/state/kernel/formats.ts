@@ -339,4 +339,9 @@ export const SINCE = {
   revivedBlockers: 12,
   /** A successor takes the place of a superseded item whose death would block its group. */
   successorOfBlocker: 12,
+
+  // Format 13 (not released)
+
+  /** A private lease holds only the lock request that it was created for. */
+  unsharedPrivateLeases: 13,
 } as const;

@@ -4,6 +4,7 @@
  */
 
 import { type CommandResult, type Refusal, refuse } from "../../kernel/command/result.js";
+import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { checkHoldingLease, checkLeaseRoom, checkName, checkValue, invalid } from "../kv/check.js";
 import { DEFAULTS } from "../kv/record.js";
@@ -60,10 +61,18 @@ function checkAcquire(
   }
   return (
     checkHoldingLease(state, lease) ??
+    checkNotPrivate(state, lease) ??
     checkLeaseRoom(state, lease, names.length) ??
     checkReentry(state, command, lease, names) ??
     checkAllSettings(state, command, names)
   );
+}
+
+/** A private lease ends with its own request, which would also end every other lock on the lease. */
+function checkNotPrivate(state: ReplicatedState, lease: string): Refusal | null {
+  if (state.applying.format < SINCE.unsharedPrivateLeases) return null;
+  const key = state.leases.get(lease)?.belongsTo ?? "";
+  return state.kv.get(key)?.request?.ownsLease === true ? invalid("lease") : null;
 }
 
 function checkNames(state: ReplicatedState, command: AcquireCommand): Refusal | null {

@@ -8,7 +8,7 @@
  * The newest entry format that this program reads, which is the format of the newest rule in
  * `formats.ts`. The program's version has no influence on it.
  */
-export const ENTRY_FORMAT = 12;
+export const ENTRY_FORMAT = 13;
 
 /**
  * The format that every member must be able to read, and to which an older log advances unasked.
