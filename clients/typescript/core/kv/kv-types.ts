@@ -30,17 +30,26 @@ export interface PutOptions extends Guard, CallOptions {
    * `session`. A later put of the key replaces this setting.
    */
   readonly ttlMs?: number;
+  /**
+   * Keeps the key's current session or TTL, which a put otherwise removes. Fails with `NO_SUCH_KEY`
+   * if the key does not exist. Cannot be combined with `session` or `ttlMs`.
+   */
+  readonly keepLease?: boolean;
+}
+
+export interface GetOptions extends CallOptions {
+  /** A `serializable` read uses the connected node's local state, which may be stale. */
+  readonly consistency?: "linearizable" | "serializable";
+  /**
+   * Reads the key as it was at this revision. Fails with `HISTORY_GONE` if the revision is no
+   * longer in the history.
+   */
+  readonly revision?: number;
 }
 
 export interface Kv {
-  /**
-   * Returns the key's entry, or null if the key does not exist. A `serializable` read uses the
-   * connected node's local state, which may be stale.
-   */
-  get(
-    key: Key,
-    options?: CallOptions & { readonly consistency?: "linearizable" | "serializable" },
-  ): Promise<Entry | null>;
+  /** Returns the key's entry, or null if the key does not exist. */
+  get(key: Key, options?: GetOptions): Promise<Entry | null>;
   put(
     key: Key,
     value: Value,
@@ -52,7 +61,7 @@ export interface Kv {
   append(
     prefix: Key,
     value: Value,
-    options?: Omit<PutOptions, "ifRevision">,
+    options?: Omit<PutOptions, "ifRevision" | "keepLease">,
   ): Promise<{ readonly key: string; readonly revision: number }>;
   /**
    * Lists all keys with a prefix, in order, at a single revision. Pages are fetched automatically,

@@ -12,6 +12,7 @@ import type {
   Change,
   Entry,
   EntryList,
+  GetOptions,
   Guard,
   Kv,
   ListOptions,
@@ -32,7 +33,7 @@ const PAGE_SIZE = 1000;
 const LIST_OPTIONS = callOptions("prefix", "keysOnly", "order");
 const WATCH_OPTIONS = new Set(["key", "prefix", "from", "signal"]);
 const TXN_OPTIONS = callOptions();
-const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs");
+const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs", "keepLease");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
 const APPEND_OPTIONS = callOptions("heldBy", "session", "ttlMs");
 
@@ -48,12 +49,11 @@ export class KvImpl implements Kv {
     this.#find = find;
   }
 
-  get(
-    key: Key,
-    options?: CallOptions & { readonly consistency?: "linearizable" | "serializable" },
-  ): Promise<Entry | null> {
-    const consistency = options?.consistency;
-    const params = consistency === undefined ? { key } : { key, consistency };
+  get(key: Key, options?: GetOptions): Promise<Entry | null> {
+    const params =
+      options === undefined
+        ? { key }
+        : { key, consistency: options.consistency, revision: options.revision };
     const call = new Call("kv.get", params, ok => new KeyRecord(ok));
     call.recover = resolveNullIfMissing;
     return this.#context.run(call, options) as Promise<Entry | null>;
@@ -62,7 +62,7 @@ export class KvImpl implements Kv {
   put(key: Key, value: Value, options?: PutOptions): ReturnType<Kv["put"]> {
     const error = validateGuard(options, PUT_OPTIONS) ?? validateExpiry(options);
     if (error !== null) return Promise.reject(error);
-    const extraParams = { ...ttlOf(options), ...conditions(options) };
+    const extraParams = { ...expiryOf(options), ...conditions(options) };
     return this.#withLease(options, (lease, rest) =>
       this.#context.requestAs(
         options?.heldBy,
@@ -90,11 +90,11 @@ export class KvImpl implements Kv {
   append(
     prefix: Key,
     value: Value,
-    options?: Omit<PutOptions, "ifRevision">,
+    options?: Omit<PutOptions, "ifRevision" | "keepLease">,
   ): ReturnType<Kv["append"]> {
     const error = validateGuard(options, APPEND_OPTIONS) ?? validateExpiry(options);
     if (error !== null) return Promise.reject(error);
-    const extraParams = { ...ttlOf(options), ...conditions(options) };
+    const extraParams = { ...expiryOf(options), ...conditions(options) };
     return this.#withLease(options, (lease, rest) =>
       this.#context.requestAs(
         options?.heldBy,
@@ -183,13 +183,20 @@ const parseAppendResult = (ok: Fields) => ({
   revision: ok.revision as number,
 });
 
-const ttlOf = (options: PutOptions | undefined): Fields =>
-  options?.ttlMs === undefined ? {} : { ttlMs: options.ttlMs };
+function expiryOf(options: PutOptions | undefined): Fields {
+  if (options?.ttlMs !== undefined) return { ttlMs: options.ttlMs };
+  return options?.keepLease === undefined ? {} : { keepLease: options.keepLease };
+}
 
-const validateExpiry = (options: PutOptions | undefined): HoldfastError | null =>
-  options?.ttlMs !== undefined && options.session !== undefined
+function validateExpiry(options: PutOptions | undefined): HoldfastError | null {
+  if (options === undefined) return null;
+  const { ttlMs, session, keepLease } = options;
+  if (keepLease && (ttlMs !== undefined || session !== undefined))
+    return invalid("keepLease", "omitted if a session or ttlMs is given");
+  return ttlMs !== undefined && session !== undefined
     ? invalid("ttlMs", "omitted if a session is given, because the key expires with the session")
     : null;
+}
 
 const isKey = (value: unknown): value is Key =>
   typeof value === "string" || value instanceof Uint8Array;
