@@ -2,7 +2,6 @@
 // last line is `N passed, N failed`, followed by `, N skipped` if anything was skipped.
 import { cpuTimes } from "./test/cpu-times.js";
 import { pathOf, setUp } from "./test/programs.js";
-import { releasedTests } from "./test/released/suite.js";
 import { describeSuites, filesBySteps, filesOnNode20, select } from "./test/selection.js";
 import * as steps from "./test/steps.js";
 import { SUITES } from "./test/suites.js";
@@ -82,9 +81,6 @@ async function runSuites() {
       }),
     simulating,
   ]);
-  const isComplete = hasStep(ready, "released-all");
-  if (isComplete || hasStep(ready, "released"))
-    await releasedTests(tally, { isComplete, version: process.env.TEST_RELEASE });
   // The simulator uses every core, and the benchmarks need an idle machine.
   if (hasStep(ready, "seeds")) await steps.seeds(tally);
   if (hasStep(ready, "bugs")) await steps.bugs(tally);

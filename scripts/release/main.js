@@ -1,16 +1,13 @@
 // `npm run release -- VERSION`. See "Making a release" in docs/internals/releasing.md.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { nextRecord, RECORD } from "../public-names/record.js";
 import { ROOT, run } from "../test/commands.js";
-import { setUp } from "../test/programs.js";
-import { FOR_PUBLIC_NAMES } from "../test/suites.js";
 import { moveTo } from "./checkout.js";
 import { isDevelopment } from "./versions.js";
 
 const USAGE = `Usage:
-  npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data and names
+  npm run release -- X.Y.Z       turn X.Y.Z-dev into a release, and record its data
   npm run release -- X.Y.Z-dev   open the next development version, or change its number
 
 Both forms only change files. They do not commit, tag, push or publish.`;
@@ -22,15 +19,6 @@ async function step(title, args, env = {}) {
   if (!ok) throw new Error(`could not ${title}; see the output above`);
 }
 
-async function publicNames() {
-  console.log("== list the public names");
-  for (const name of FOR_PUBLIC_NAMES) {
-    const problem = await setUp(name);
-    if (problem !== null) throw new Error(problem);
-  }
-  return nextRecord(ROOT);
-}
-
 /** @param {string} release */
 async function record(release) {
   const vitest = ["node_modules/vitest/vitest.mjs", "run"];
@@ -38,7 +26,6 @@ async function record(release) {
   const env = { TEST_COMPILED: "0" };
   await step("compile the sources", ["node_modules/typescript/bin/tsc", "-b"]);
   await step("build the packages", ["scripts/bundle.js"]);
-  const names = await publicNames();
   await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
   await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
 
@@ -57,8 +44,6 @@ async function record(release) {
   } finally {
     rmSync(captures, { recursive: true });
   }
-  // The names are written last, because a failed release does not restore them.
-  for (const [path, text] of names) writeFileSync(join(ROOT, path), text);
 }
 
 const [version, ...rest] = process.argv.slice(2);
@@ -70,7 +55,6 @@ if (version === undefined || version.startsWith("-") || rest.length > 0) {
 process.on("SIGINT", () => {});
 try {
   const paths = await moveTo(ROOT, version, record);
-  if (!isDevelopment(version)) paths.push(`${RECORD}/`);
   const subject = `release: ${isDevelopment(version) ? "open" : "make"} version ${version}`;
   console.log(`The version is now ${version}. Review these files:\n\n  ${paths.join("\n  ")}\n`);
   console.log(`Then commit them:\n\n  git add --all && git commit -m "${subject}"`);

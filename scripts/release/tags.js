@@ -2,7 +2,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join, posix } from "node:path";
-import { goModulePathIn } from "./go-path.js";
 import { CHANGELOG, releasesOf } from "./history.js";
 
 /** @typedef {{ name: string, commit: string }} Tag */
@@ -40,7 +39,7 @@ function fetchableModulesAt(root, commit) {
   const current = goModulesAt(root, "HEAD");
   return goModulesAt(root, commit).filter(folder => {
     const pathAt = (/** @type {string} */ revision) =>
-      goModulePathIn(git(root, ["show", `${revision}:${folder}/go.mod`]));
+      /^module (\S+)/m.exec(git(root, ["show", `${revision}:${folder}/go.mod`]))?.[1];
     return current.includes(folder) && pathAt(commit) === pathAt("HEAD");
   });
 }

@@ -1,6 +1,6 @@
 // The ways in which the test runner installs programs. See `programs.js` for the programs.
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { ROOT, run, runOrThrow } from "./commands.js";
@@ -108,42 +108,10 @@ export async function installWithGo(folder, args) {
   await withGo(() => runOrThrow(["go", ...args], { ...PATIENT, env }));
 }
 
-/**
- * Copies a Maven artifact and its dependencies into the folder `NAME-VERSION/jars` of the cache.
- * @param {string} maven
- * @param {NodeJS.ProcessEnv} env
- * @param {{ group: string, name: string, version: string }} artifact
- */
-export async function installWithMaven(maven, env, { group, name, version }) {
-  const cwd = join(CACHE, `${name}-${version}`);
-  mkdirSync(cwd, { recursive: true });
-  const project = `<project>
-    <modelVersion>4.0.0</modelVersion>
-    <groupId>local</groupId><artifactId>tool</artifactId><version>0</version>
-    <dependencies><dependency>
-      <groupId>${group}</groupId><artifactId>${name}</artifactId><version>${version}</version>
-    </dependency></dependencies>
-  </project>`;
-  writeFileSync(join(cwd, "pom.xml"), project);
-  const goal = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
-  await runOrThrow([maven, "--batch-mode", "--quiet", goal], { ...PATIENT, cwd, env });
-  renameSync(join(cwd, "target/dependency"), join(cwd, "jars"));
-}
-
 /** @param {string} path */
 async function createVenv(path) {
   if (!(await run(["python3", "-c", "import ensurepip"])).ok) await installWithApt("python3-venv");
   await runOrThrow(["python3", "-m", "venv", "--clear", path]);
-}
-
-/**
- * Installs a Python package into its own virtual environment in the cache.
- * @param {string} folder
- * @param {string} name
- */
-export async function installWithPip(folder, name) {
-  await createVenv(join(CACHE, folder));
-  await runOrThrow([join(CACHE, folder, "bin/pip"), "install", "-q", name], PATIENT);
 }
 
 const STAMP = join(VENV, "installed-for");

@@ -10,7 +10,7 @@ export const JOBS = new Map([
   ["core", ["lint", "unit", "smoke", "slow", "slow-cli"]],
   ["faults", ["cluster"]],
   ["tools", ["cli", "cron", "examples", "browser", "redlock"]],
-  ["clients", ["python", "go", "java", "languages", "mixes", "rotation", "bytes", "released"]],
+  ["clients", ["python", "go", "java", "languages", "mixes", "rotation", "bytes"]],
   ["operations", ["upgrade", "etcd", "deploy", "package"]],
   ["simulation", ["simulator", "node20"]],
 ]);

@@ -11,9 +11,7 @@ import {
   installWithApt,
   installWithConda,
   installWithGo,
-  installWithMaven,
   installWithNpm,
-  installWithPip,
   isVenvStale,
   unpackWithApt,
   VENV,
@@ -55,20 +53,6 @@ const fromConda = (name, condaPackage, folder = name) => ({
 const fromGo = (name, version, args) => ({
   find: () => firstOf(join(CACHE, `${name}-${version}`, "bin", name)),
   install: () => installWithGo(`${name}-${version}`, args),
-});
-
-/**
- * The path of such a program is the folder of its jars.
- * @type {(group: string, name: string, version: string) => Program}
- */
-const fromMaven = (group, name, version) => ({
-  find: () => firstOf(join(CACHE, `${name}-${version}`, "jars")),
-  async install() {
-    const problem = (await setUp("java")) ?? (await setUp("maven"));
-    if (problem !== null) throw new Error(problem);
-    const env = { JAVA_HOME: javaHomeOf(pathOf("java")) };
-    await installWithMaven(pathOf("maven"), env, { group, name, version });
-  },
 });
 
 /** @type {(advice: string) => Program["install"]} */
@@ -119,10 +103,6 @@ const CHROMIUM = ["chromium", "chromium-browser", "google-chrome-stable", "googl
 
 const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   actionlint: fromConda("actionlint", "actionlint"),
-  apidiff: fromGo("apidiff", "20261121", [
-    "install",
-    "golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5",
-  ]),
   // Debian's C and C++ libraries for cross-compilers, as the root directory of an emulated program.
   "arm64-libraries": {
     find: () => (existsSync(join(ARM64_ROOT, "lib/libstdc++.so.6")) ? ARM64_ROOT : undefined),
@@ -159,10 +139,6 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     install: byHand("use a full clone, or run git fetch --unshallow"),
   },
   go: { find: () => firstOf(...onPath("go")), install: byHand("install Go from go.dev/dl") },
-  griffe: {
-    find: () => firstOf(join(CACHE, "griffe-2.5.0/bin/griffe")),
-    install: () => installWithPip("griffe-2.5.0", "griffe==2.5.0"),
-  },
   h2spec: fromGo("h2spec", "2.2.1", [
     "install",
     "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible",
@@ -173,7 +149,6 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     install: () => installWithApt("haproxy"),
   },
   helm: fromConda("helm", "kubernetes-helm"),
-  japicmp: fromMaven("com.github.siom79.japicmp", "japicmp", "0.27.0"),
   java: jdk(17),
   // The oldest JDK that the Java client supports, and the newest with long-term support.
   java17: jdk(17, 17),
@@ -218,11 +193,6 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
     "install",
     "honnef.co/go/tools/cmd/staticcheck@v0.8.2",
   ]),
-  // The repository's TypeScript 7 lacks the compiler's JavaScript API.
-  typescript6: {
-    find: () => firstOf(join(CACHE, "typescript-6.0.3/node_modules/typescript/lib/typescript.js")),
-    install: () => installWithNpm("typescript-6.0.3", "typescript@6.0.3"),
-  },
   wine,
 });
 

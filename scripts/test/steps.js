@@ -123,7 +123,7 @@ export async function vitest(
   tally,
   title,
   files,
-  { cwd = ROOT, env, isShown = false, node = process.execPath },
+  { env, isShown = false, node = process.execPath },
 ) {
   if (files.length === 0) return;
   const reporters = ["dot", join(ROOT, "scripts/test/reporter.js")].map(one => `--reporter=${one}`);
@@ -133,7 +133,7 @@ export async function vitest(
   await reported(
     tally,
     title,
-    TEST_REPORT => timed(title, words, { cwd, env: { ...all, TEST_REPORT }, isShown }),
+    TEST_REPORT => timed(title, words, { env: { ...all, TEST_REPORT }, isShown }),
     text => {
       /** @type {import("./reports.js").VitestReport} */
       const report = JSON.parse(text);
@@ -165,14 +165,10 @@ export async function pytest(tally) {
   await check(tally, "python: ruff", ruff);
   const mypy = [tool("mypy"), `--config-file=${settings}`, "clients/python/src"];
   await check(tally, "python: mypy", mypy);
-  await pythonTests(tally, "python: tests", ROOT, ["test/python"]);
-}
-
-/** @type {(tally: Tally, title: string, cwd: string, args: readonly string[]) => Promise<void>} */
-export async function pythonTests(tally, title, cwd, args) {
+  const title = "python: tests";
   const flags = ["-q", "-p", "no:cacheprovider", `--timeout=${PYTEST_TIMEOUT_S}`];
-  const words = [tool("pytest"), ...flags, ...args];
-  const options = { cwd, env: TEST_ENVIRONMENT, silenceMs: SILENCE_MS };
+  const words = [tool("pytest"), ...flags, "test/python"];
+  const options = { env: TEST_ENVIRONMENT, silenceMs: SILENCE_MS };
   await reported(
     tally,
     title,
@@ -195,17 +191,16 @@ export async function go(tally) {
   tally.step("gofmt", { ok: ok && output === "", output });
   for (const module of goModules()) {
     await lintGo(tally, module, module, "./...");
-    if (module.startsWith("clients/"))
-      await goTests(tally, `${module}: tests`, join(ROOT, module), ["./..."]);
+    if (module.startsWith("clients/")) await goTests(tally, `${module}: tests`, join(ROOT, module));
   }
   for (const file of looseGoFiles()) await lintGo(tally, file, "clients/go", join(ROOT, file));
 }
 
-/** @type {(tally: Tally, title: string, cwd: string, args: readonly string[]) => Promise<void>} */
-export async function goTests(tally, title, cwd, args) {
+/** @type {(tally: Tally, title: string, cwd: string) => Promise<void>} */
+async function goTests(tally, title, cwd) {
   const options = { cwd, env: { ...TEST_ENVIRONMENT, ...GO_BUILD } };
   // `go vet` runs separately, and would analyze all packages again for the race detector's build.
-  const words = ["go", "test", "-race", "-vet=off", "-json", "-count=1", "-timeout=8m", ...args];
+  const words = ["go", "test", "-race", "-vet=off", "-json", "-count=1", "-timeout=8m", "./..."];
   const result = await timed(title, words, options, () => "");
   const before = tally.failures.length;
   countGo(tally, result.output);
@@ -217,13 +212,10 @@ const filesIn = (/** @type {string} */ folder) =>
   existsSync(folder) ? readdirSync(folder).map(name => join(folder, name)) : [];
 
 /** @type {(tally: Tally, isBrief: boolean) => Promise<void>} */
-export const java = (tally, isBrief) =>
-  maven(tally, "java", ROOT, [isBrief ? "-Pchecks" : "-Pchecks,example,javadoc", "verify"]);
-
-/** @type {(tally: Tally, title: string, root: string, args: readonly string[]) => Promise<void>} */
-export async function maven(tally, title, root, args) {
-  const cwd = join(root, "clients/java");
-  const modules = [...filesIn(cwd), join(root, "examples/spring")];
+export async function java(tally, isBrief) {
+  const args = [isBrief ? "-Pchecks" : "-Pchecks,example,javadoc", "verify"];
+  const cwd = join(ROOT, "clients/java");
+  const modules = [...filesIn(cwd), join(ROOT, "examples/spring")];
   const targets = modules.map(module => join(module, "target"));
   // Old reports must not be counted, and the linter sees only the files that are compiled.
   for (const target of targets.filter(existsSync)) rmSync(target, { recursive: true });
@@ -238,14 +230,14 @@ export async function maven(tally, title, root, args) {
   const flags = ["--batch-mode", "--no-transfer-progress", "-Dmaven.test.failure.ignore"];
   const words = [pathOf("maven"), ...flags, ...args];
   const options = { cwd, env, silenceMs: SILENCE_MS };
-  const { ok, output } = await timed(`${title}: build and tests`, words, options, () => "");
+  const { ok, output } = await timed("java: build and tests", words, options, () => "");
   // Maven's own stack frames and its closing advice would displace the cause from the summary.
   const [beforeAdvice = ""] = output.split("[ERROR] -> [Help 1]");
   const problems = beforeAdvice.match(/^\[(ERROR|WARNING)\] (?!\s*at ).+/gm);
-  tally.step(`${title}: build`, { ok, output: problems?.join("\n") ?? output });
+  tally.step("java: build", { ok, output: problems?.join("\n") ?? output });
   const reports = targets
     .flatMap(target => filesIn(join(target, "surefire-reports")))
     .filter(path => path.endsWith(".xml"));
   for (const path of reports) countJunit(tally, readFileSync(path, "utf8"));
-  if (ok && reports.length === 0) tally.fail(`${title}: no test ran`, output);
+  if (ok && reports.length === 0) tally.fail("java: no test ran", output);
 }

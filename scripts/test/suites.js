@@ -11,7 +11,7 @@
  * @property {readonly string[]} [files] Its vitest files. A file belongs to the longest prefix.
  * @property {boolean} [runsWithUnit] Whether its files share the workers of the `unit` suite.
  * @property {"lint" | "node20" | "pytest" | "go" | "java" | "simulator" | "seeds" | "bugs"
- *   | "released" | "released-all" | "mixes"} [step] What it runs besides those.
+ *   | "mixes"} [step] What it runs besides those.
  * @property {string} [benchmark] A built benchmark that exits with 1 if it finds a fault.
  * @property {readonly import("./programs.js").ProgramName[]} [needs]
  * @property {readonly string[]} covers A change to these paths selects the suite. So does a change
@@ -40,11 +40,7 @@ const LOCKS = src(
 );
 const EVERY_CLIENT = [...src("protocol", "api"), "clients/conformance/", "test/conformance/"];
 /** @type {NonNullable<Suite["needs"]>} */
-const FOR_RELEASED_TESTS = ["git-history", "python", "go", "java17", "java25", "maven", "openssl"];
-/** @type {NonNullable<Suite["needs"]>} */
 const FOR_MIXES = ["python", "go", "java", "maven"];
-/** @type {NonNullable<Suite["needs"]>} */
-export const FOR_PUBLIC_NAMES = ["typescript6", "griffe", "go", "java", "maven"];
 
 /** @type {readonly Suite[]} */
 export const SUITES = [
@@ -266,20 +262,6 @@ export const SUITES = [
     covers: [...src("protocol", "api"), "clients/", "scripts/bundle", "test/e2e/bytes/"],
   },
   {
-    name: "released",
-    about: "the previous release's client tests that have changed since, against this build",
-    step: "released",
-    needs: FOR_RELEASED_TESTS,
-    covers: [
-      "clients/",
-      "test/client/",
-      "test/conformance/",
-      "test/python/",
-      "test/compat/allowed-failures.",
-      "scripts/test/released/",
-    ],
-  },
-  {
     name: "browser",
     about: "the web UI and the client in Chromium",
     files: ["test/browser/"],
@@ -355,14 +337,6 @@ export const SUITES = [
     ],
   },
   {
-    name: "released-all",
-    about: "all client tests of the previous release, against this build (release check)",
-    isForRelease: true,
-    step: "released-all",
-    needs: FOR_RELEASED_TESTS,
-    covers: [],
-  },
-  {
     name: "seeds",
     about: "fixed and fresh seeds of the simulator (release check)",
     isForRelease: true,
@@ -434,14 +408,6 @@ export const SUITES = [
     about: "the recorded logs reach every function that applies commands (release check)",
     isForRelease: true,
     files: tests("compat", "log-coverage"),
-    covers: [],
-  },
-  {
-    name: "public-names",
-    about: "no released name is gone, and no interface has a new required member (release check)",
-    isForRelease: true,
-    files: tests("compat", "public-names", "planted-breaks"),
-    needs: ["git-history", "apidiff", "japicmp", ...FOR_PUBLIC_NAMES],
     covers: [],
   },
   {

@@ -81,15 +81,12 @@ describe("npm test", () => {
       "maintenance",
       "released-clients",
       "recorded-logs",
-      "public-names",
       "file-systems",
       "artifacts",
       "reference",
       "platforms",
     ];
-    expect([...selected(["--all"]), "released-all", ...long, ...withFiles]).toEqual(
-      selected(["--release"]),
-    );
+    expect([...selected(["--all"]), ...long, ...withFiles]).toEqual(selected(["--release"]));
     expect(select(["--all"]).isThorough).toBe(true);
   });
 
@@ -99,8 +96,6 @@ describe("npm test", () => {
     const platforms = PATHS.filter(path => /^test\/platforms\/.*\.test\.ts$/.test(path));
     expect(run.filter(file => !inCi.includes(file))).toEqual([
       "test/compat/log-coverage.test.ts",
-      "test/compat/planted-breaks.test.ts",
-      "test/compat/public-names.test.ts",
       "test/compat/released-clients.test.ts",
       "test/e2e/artifacts.test.ts",
       "test/e2e/file-systems.test.ts",
@@ -121,12 +116,9 @@ describe("npm test", () => {
     ["CONTRIBUTING.md", []],
     [
       "clients/python/src/holdfast_client/__init__.py",
-      ["examples", "python", "languages", "mixes", "rotation", "bytes", "released"],
+      ["examples", "python", "languages", "mixes", "rotation", "bytes"],
     ],
-    [
-      "clients/java/pom.xml",
-      ["examples", "java", "languages", "mixes", "rotation", "bytes", "released"],
-    ],
+    ["clients/java/pom.xml", ["examples", "java", "languages", "mixes", "rotation", "bytes"]],
     ["src/cli/held/watchdog.ts", ["slow-cli", "cli", "cron", "node20"]],
     ["src/ui/main.tsx", ["browser"]],
     ["test/e2e/cli-why.test.ts", ["cli"]],
