@@ -1,6 +1,6 @@
 /** Large commands, which can end a slice after each step. */
 import { expect, test } from "vitest";
-import type { Command } from "../../src/state/index.js";
+import { type Command, ENTRY_FORMAT, SINCE } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 const COUNT = 600;
@@ -34,8 +34,11 @@ const FILLINGS = {
 
 function filled(filling: keyof typeof FILLINGS): Driver {
   const driver = new Driver({ endedEntriesKept: 10, endedLeasesKept: 10 });
+  // Only an older format lets locks share a private lease, but they can outlast the upgrade.
+  if (filling === "locks on a private lease") driver.format = SINCE.unsharedPrivateLeases - 1;
   driver.do({ kind: "lease.grant", lease: "1", ttlMs: 5_000 });
   driver.apply(...Array.from({ length: COUNT }, (_, n) => ({ command: FILLINGS[filling](n) })));
+  driver.format = ENTRY_FORMAT;
   expect(driver.machine.counters().keys).toBe(COUNT);
   return driver;
 }

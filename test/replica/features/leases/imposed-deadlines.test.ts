@@ -1,6 +1,8 @@
 /** A renewal reports the deadline of an earlier command that commits without delay. */
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { SINCE } from "../../../../src/state/index.js";
 import { Cluster } from "../../cluster.js";
+import { writeFormat } from "../../older-format.js";
 
 type Client = ReturnType<Cluster["client"]>;
 
@@ -79,6 +81,7 @@ describe("a keep-alive", () => {
   });
 
   it("does not renew a private lease whose end is half applied", () => {
+    onTestFinished(writeFormat(SINCE.unsharedPrivateLeases - 1));
     const s = started();
     const holder = s.client(2);
     const grant = s.result(holder.call("lock.acquire", { name: "main", ttlMs: 5_000 }));
