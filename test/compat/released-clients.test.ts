@@ -4,11 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { RELEASES } from "../../scripts/test/peer-releases.js";
-import { PROGRAMS as BUILT } from "../e2e/harness/programs.js";
-import { type Build, buildWorkers } from "../e2e/mixes/build.js";
+import { type Build, buildReleasedWorkers } from "../e2e/mixes/build.js";
 import { runMix } from "../e2e/mixes/mix.js";
 import { LANGUAGES, PROGRAMS, planOf } from "../e2e/mixes/plan.js";
-import { programsOf } from "./released.js";
 
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 const TIMEOUT_MS = 30 * 60_000;
@@ -18,9 +16,7 @@ let build: Build;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "holdfast-released-clients-"));
-  const { sources, client } = await programsOf(RELEASES[1]!);
-  const released = await buildWorkers(sources, folder);
-  build = { ...released, server: BUILT.server, env: { ...released.env, MIX_CLIENT: client } };
+  build = await buildReleasedWorkers(RELEASES[1]!, folder);
 }, TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

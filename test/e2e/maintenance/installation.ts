@@ -104,12 +104,15 @@ export class Installation {
 }
 
 /** Builds the programs once for a test file. The result starts an installation for one test. */
-export function installations(): (firstServer?: string) => Promise<Installation> {
+export function installations(
+  buildIn = (folder: string) =>
+    buildWorkers(resolve(process.env.MAINTENANCE_BUILD ?? ROOT), folder),
+): (firstServer?: string) => Promise<Installation> {
   let folder: string;
   let build: Build;
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), "holdfast-maintenance-"));
-    build = await buildWorkers(resolve(process.env.MAINTENANCE_BUILD ?? ROOT), folder);
+    build = await buildIn(folder);
   }, TIMEOUT_MS);
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

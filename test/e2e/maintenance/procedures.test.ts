@@ -1,10 +1,11 @@
 /** The routine procedures of docs/operating, under busy programs. See README.md. */
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
-import { PEER_RELEASES } from "../../../scripts/test/peer-releases.js";
+import { describe, expect, test, vi } from "vitest";
+import { PEER_RELEASES, RELEASES } from "../../../scripts/test/peer-releases.js";
 import { programsOf } from "../../compat/released.js";
 import { holdfast } from "../cli/holdfast.js";
 import { endedAsRemoved } from "../harness/members.js";
+import { buildReleasedWorkers } from "../mixes/build.js";
 import { type Installation, installations, TIMEOUT_MS } from "./installation.js";
 import { bearer, type Caller } from "./secured-cluster.js";
 
@@ -200,4 +201,25 @@ test("before finalizing, a token is rotated with a restart of the programs", asy
   await app.restartFleet();
   await app.revoke(old);
   await app.fleet.finish();
+});
+
+describe("programs with the previous release's client libraries", () => {
+  const [current, previous] = RELEASES;
+  const installReleased = installations(folder => buildReleasedWorkers(previous!, folder));
+
+  test("keep running through a rolling upgrade and through finalizing", async () => {
+    const app = await installReleased((await programsOf(previous!)).server);
+    const upgradeStatus = () => app.site.run(["upgrade", "status"]);
+    await app.giveToken();
+    await app.startFleet();
+    await restartNodes(app);
+    expect(await upgradeStatus()).toMatchObject({ format: previous!.format });
+
+    await app.site.run(["upgrade", "finalize", "--yes"]);
+    expect(await upgradeStatus()).toMatchObject({ format: current!.format });
+    await app.fleet.keepsWorking();
+    // A client compares the cluster's ID only when it connects again.
+    await restartNodes(app);
+    await app.fleet.finish();
+  });
 });

@@ -1,10 +1,13 @@
 /** Builds the workers against the clients of the checkout under test. */
 import { join } from "node:path";
 import { buildJavaWorker } from "../../../bench/languages/java.js";
+import type { Release } from "../../../scripts/release/history.js";
 import { ROOT, runOrThrow } from "../../../scripts/test/commands.js";
 import { GO_BUILD } from "../../../scripts/test/installers.js";
 import { javaHomeOf, pathOf } from "../../../scripts/test/programs.js";
+import { programsOf } from "../../compat/released.js";
 import { buildGoProgram } from "../../etcd/programs.js";
+import { PROGRAMS } from "../harness/programs.js";
 import type { Language } from "./plan.js";
 
 export interface Build {
@@ -44,4 +47,11 @@ export async function buildWorkers(checkout: string, folder: string): Promise<Bu
       PYTHONPATH: join(checkout, "clients/python/src"),
     },
   };
+}
+
+/** Builds the workers with a release's client libraries. The nodes run this checkout's build. */
+export async function buildReleasedWorkers(release: Release, folder: string): Promise<Build> {
+  const { sources, client } = await programsOf(release);
+  const build = await buildWorkers(sources, folder);
+  return { ...build, server: PROGRAMS.server, env: { ...build.env, MIX_CLIENT: client } };
 }
