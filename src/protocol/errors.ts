@@ -374,6 +374,10 @@ export const ERRORS = {
     "origin",
   ),
   TLS_REQUIRED: refused(400, "This port accepts only TLS connections; use https:// or wss://."),
+  SEPARATE_CLUSTERS: refused(
+    409,
+    "The client's endpoints belong to separate clusters, so the client did not send the write.",
+  ),
   NOT_AUTHENTICATED: refused(
     401,
     "The client did not present a valid token, password or certificate.",

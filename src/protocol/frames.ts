@@ -65,6 +65,11 @@ export interface WelcomeMessage {
     readonly leader?: string;
     /** The leader's client URLs, if known. Sending writes directly to the leader saves a hop. */
     readonly leaderUrls?: readonly string[];
+    /**
+     * The client URLs of this node and of the members that it has a link to. A client need not ask
+     * these endpoints for their cluster. Absent up to release 0.12.0.
+     */
+    readonly linkedUrls?: readonly string[];
     /** False if the node has no leader or makes no progress. Absent up to release 0.5.0. */
     readonly serving?: boolean;
     /** The unit of the client's probe interval and pauses. Absent if the node takes no probes. */

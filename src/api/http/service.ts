@@ -60,13 +60,14 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
   const get = getOn(app);
   addProbes(app, context);
   get("/version", (_request, reply) => {
-    const { clusterId, nodeId, name } = context.coordinator.status();
+    const { clusterId, nodeId, name, linkedUrls } = context.coordinator.status();
     sendJson(reply, 200, {
       version: context.version,
       protocol: PROTOCOL_VERSION,
       clusterId,
       nodeId: formatNodeId(nodeId),
       name,
+      linkedUrls,
       instance: INSTANCE,
       // etcd clients read this field to learn the version of the etcd API.
       etcdserver: etcdVersion,

@@ -79,13 +79,14 @@ export function greetWithResponse(
 }
 
 function welcomeOf(coordinator: Coordinator, leases: Welcome["leases"]): Welcome {
-  const { clusterId, nodeId, leader, leaderUrls } = coordinator.status();
+  const { clusterId, nodeId, leader, leaderUrls, linkedUrls } = coordinator.status();
   return {
     v: PROTOCOL_VERSION,
     clusterId,
     nodeId: formatNodeId(nodeId),
     ...(leader === null ? {} : { leader: formatNodeId(leader) }),
     ...(leaderUrls === undefined ? {} : { leaderUrls }),
+    ...(linkedUrls === undefined ? {} : { linkedUrls }),
     serving: coordinator.serving.isServing,
     paceMs: coordinator.serving.paceMs,
     features: coordinator.features,

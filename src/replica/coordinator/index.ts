@@ -232,6 +232,11 @@ export interface CoordinatorStatus extends LogStatus {
   readonly leaderUrls?: readonly string[];
   /** Client URLs of all members, as far as they are known. */
   readonly memberUrls?: readonly string[];
+  /**
+   * Client URLs of this node and of the members that it has a link to. The address of any other
+   * member may have passed to a separate cluster, for example after a lost disk or a takeover.
+   */
+  readonly linkedUrls?: readonly string[];
   readonly revision: number;
   readonly clusterTimeMs: number;
   /**

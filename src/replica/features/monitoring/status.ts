@@ -3,6 +3,7 @@
  * /metrics.
  */
 
+import type { NodeId } from "../../../base/ids.js";
 import type { CoordinatorStatus } from "../../coordinator/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 
@@ -12,6 +13,8 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
   const { finishedRevision: revision, clusterTimeMs } = core.machine;
   const members = log.members();
   const leader = members.find(({ id }) => id === status.leader);
+  const isLinked = (id: NodeId): boolean =>
+    id === status.nodeId || status.peers.some(peer => peer.id === id && peer.connected);
   const state = stateOf(core);
   const awaitsFormat = state === "ready" && core.firstFormat.isAwaited();
   return {
@@ -22,6 +25,7 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
     ...(core.gate.isReloading ? { waitingFor: "the leader's snapshot to be loaded" } : {}),
     ...(leader === undefined ? {} : { leaderUrls: leader.clientUrls }),
     memberUrls: members.flatMap(({ clientUrls }) => clientUrls),
+    linkedUrls: members.flatMap(({ id, clientUrls }) => (isLinked(id) ? clientUrls : [])),
     revision,
     clusterTimeMs,
     state: awaitsFormat ? "starting" : state,
