@@ -10,7 +10,6 @@ import { Slices } from "../transport/fairness/slices.js";
 import type { Source } from "../transport/fairness/source.js";
 import type { MemoryBudget } from "../transport/memory/budget.js";
 import { FieldCodec } from "./calls/byte-strings.js";
-import { markedNameLog } from "./calls/marked-names.js";
 import { checkedOperations, type Operations } from "./calls/validation.js";
 import { API_LIMITS, type ApiLimits } from "./limits.js";
 import { FairCalls } from "./overload/calls.js";
@@ -62,14 +61,13 @@ export function makeApiContext(
   const input = new FairInput(options);
   const { memoryBytes = () => Number.POSITIVE_INFINITY, clock, logger } = options;
   const prefix = nanoid(8);
-  const onMarkedName = markedNameLog(logger);
   let requests = 0;
   return {
     ...options,
     limits: options.limits ?? API_LIMITS,
     operations: checkedOperations(),
-    jsonCodec: new FieldCodec(options.bytes, "json", onMarkedName),
-    msgpackCodec: new FieldCodec(options.bytes, "msgpack", onMarkedName),
+    jsonCodec: new FieldCodec(options.bytes, "json"),
+    msgpackCodec: new FieldCodec(options.bytes, "msgpack"),
     observe,
     calls,
     input,

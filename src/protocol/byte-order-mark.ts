@@ -1,11 +1,14 @@
 /**
  * The rules for text that begins with a byte order mark (U+FEFF).
  *
- * Over msgpack, released nodes remove one leading mark from any text of more than 64 bytes. Locks
- * and keys exist under the resulting names, so every node must keep doing so for names. Otherwise,
- * two clients could hold the same lock through different nodes. Values lose the mark too, because
- * released TypeScript clients drop it when they read, and could never compare such a value. Current
- * clients send marked values as bytes. Other content keeps its mark.
+ * Over msgpack, nodes up to 0.12.0 remove one leading mark from any text of more than 64 bytes.
+ * Locks and keys exist under the resulting names, while other clients use the names with the mark.
+ * Either reading would therefore give one name two locks, so clients and nodes reject such a name.
+ * Bytes, and text with a second mark, mean the name with its mark on nodes of every release.
+ *
+ * A long value that is sent as text loses one mark, because TypeScript clients up to 0.10.0 drop
+ * the mark when they read, and could never compare such a value. Current clients send marked values
+ * as bytes. Other content keeps its mark.
  */
 
 export const BYTE_ORDER_MARK = "\ufeff";
@@ -13,6 +16,11 @@ export const BYTE_ORDER_MARK = "\ufeff";
 export const MARK_BYTES = "\xef\xbb\xbf";
 /** Text of up to this many bytes keeps its mark. */
 export const MAX_EXACT_BYTES = 64;
+
+/** The error message for such a name, after the name of the parameter. */
+export const MARKED_NAME =
+  `begins with a byte order mark (U+FEFF) and is longer than ${MAX_EXACT_BYTES} bytes, so clients ` +
+  "could take it for two different names; remove the mark";
 
 export const isValue = (field: string): boolean => field === "value" || field === "prevValue";
 

@@ -7,6 +7,7 @@ export {
   isContent,
   isValue,
   MARK_BYTES,
+  MARKED_NAME,
   MAX_EXACT_BYTES,
   takesGrantKey,
   withoutMark,

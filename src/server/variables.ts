@@ -17,7 +17,6 @@ const OF_CLIENTS: readonly string[] = [
   "COMMAND",
   "DISCOVER",
   "PREFERRED_ENDPOINTS",
-  "EXACT_NAMES",
   "ENDPOINTS",
   "FENCING_TOKEN",
   "HEARTBEAT_URL",

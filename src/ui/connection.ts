@@ -55,6 +55,7 @@ const socketOf = (node: string): string =>
 
 const platformFor = (node: string): Platform => ({
   ...browserPlatform,
+  sendsStoredNames: true,
   dial: (_url, events) => browserPlatform.dial(socketOf(node), events),
 });
 
@@ -108,8 +109,7 @@ const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OW
 /** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
 export function connectAs(owner: string): PageClient {
   const options = { ...(owner === "" ? {} : { owner }), ...credentials };
-  // The names in the UI's requests come from the node, and must mean the same objects.
-  return connectOver(platformFor(current), current, { ...options, quiet: true, exactNames: true });
+  return connectOver(platformFor(current), current, { ...options, quiet: true });
 }
 
 /** Creates a separate client for a login or a logout, which the caller must close. */

@@ -1,10 +1,9 @@
 import fc from "fast-check";
 import { unpackMarked } from "holdfast-protocol";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { decodeFrame } from "../../clients/typescript/core/protocol/codec.js";
 import { keepingMarks } from "../../clients/typescript/core/protocol/marks.js";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
-import { markedNameLog } from "../../src/api/calls/marked-names.js";
 import { decodeMsgpack, decodeRequests, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
 import { restoreMark } from "../../src/replica/host/dispatch/marked-keys.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
@@ -40,25 +39,36 @@ test("a decoder that keeps marks gets the original frame", () => {
   expect(unpackMarked(frame, [0], exact)).toBe(LONG);
 });
 
-test("over msgpack, a long name or value loses one mark, and other content keeps its mark", () => {
+test("over msgpack, a long value loses one mark, and other content keeps its mark", () => {
   const [kept, lost] = [asBytes(LONG), LONG.slice(1)];
-  const texts = "progress note output command description why".split(" ");
+  const texts = "error progress note output command description why".split(" ");
   for (const field of texts) expect(received({ [field]: LONG })).toEqual({ [field]: kept });
-  const params = { name: LONG, key: SHORT, names: [LONG], group: `\ufeff${LONG}`, error: LONG };
-  const items = [{ value: LONG, labels: { value: LONG } }];
-  expect(received({ ...params, items })).toEqual({
-    name: lost,
-    key: asBytes(SHORT),
-    names: [lost],
-    group: kept,
-    error: kept,
-    items: [{ value: lost, labels: { value: lost } }],
-  });
+  expect(received({ items: [{ value: LONG }] })).toEqual({ items: [{ value: lost }] });
   expect(received({ prevValue: LONG })).toEqual({ prevValue: lost });
-  expect(received({ name: LONG }, new FieldCodec(nodeBytes, "json"))).toEqual({ name: kept });
 });
 
-test("with exact names, every parameter arrives as it was given", () => {
+test.each([
+  ["name", { name: LONG }],
+  ["name", { name: `\ufeff${SHORT}` }],
+  ["names", { names: ["a", LONG] }],
+  ["key", { success: [{ put: { key: LONG } }] }],
+  ["group", { items: [{ group: LONG }] }],
+  ["labels", { labels: { value: LONG } }],
+])("the client and the node reject a long marked text in %s", (field, params) => {
+  const message = `${field} begins with a byte order mark`;
+  expect(() => keepingMarks("kv.txn", params, false)).toThrow(message);
+  expect(() => received(params)).toThrow(message);
+});
+
+test("a name keeps its mark if it is short, bytes, JSON, or sent with a second mark", () => {
+  const name = asBytes(LONG);
+  expect(received({ name: SHORT })).toEqual({ name: asBytes(SHORT) });
+  expect(received({ name: Buffer.from(LONG) })).toEqual({ name });
+  expect(received({ name: LONG }, new FieldCodec(nodeBytes, "json"))).toEqual({ name });
+  expect(received({ name: `\ufeff${LONG}` })).toEqual({ name });
+});
+
+test("from the web UI, every parameter arrives as it was given", () => {
   for (const text of [SHORT, LONG, `\ufeff${LONG}`]) {
     const of = (one: string) => ({
       key: one,
@@ -73,13 +83,13 @@ test("with exact names, every parameter arrives as it was given", () => {
   }
 });
 
-test("by default, the client sends values and the keys of grants as bytes, and names as text", () => {
+test("the client sends values, cursors and the keys of grants as bytes", () => {
   const bytes = new Uint8Array(Buffer.from(LONG));
-  const params = { key: LONG, value: LONG, after: LONG, heldBy: { key: LONG } };
+  const params = { value: LONG, after: LONG, heldBy: { key: LONG } };
   const exact = { value: bytes, after: bytes, heldBy: { key: bytes } };
-  expect(keepingMarks("kv.put", params, false)).toEqual({ key: LONG, ...exact });
+  expect(keepingMarks("kv.put", params, false)).toEqual(exact);
   for (const op of ["lock.release", "election.resign", "slot.finish", "job.finish"])
-    expect(keepingMarks(op, params, false)).toEqual({ key: bytes, ...exact });
+    expect(keepingMarks(op, { key: LONG }, false)).toEqual({ key: bytes });
   for (const field of ["prevValue", "toKey"])
     expect(keepingMarks("kv.put", { [field]: LONG }, false)).toEqual({ [field]: bytes });
   const plain = { key: "a", items: [{ value: SHORT }] };
@@ -102,17 +112,4 @@ test("a key's mark is restored only for a grant that exists under no other key",
   expect(after("kv.delete", { key }, grant)).toEqual({ key });
   expect(after("lock.release", { key }, { [marked]: { request: null } })).toEqual({ key });
   expect(after("lock.release", { key }, { ...grant, [key]: {} })).toEqual({ key });
-});
-
-test("each marked name is logged once, up to a limit, and no secret or value is logged", () => {
-  const warn = vi.fn();
-  const codec = new FieldCodec(nodeBytes, "msgpack", markedNameLog({ warn }));
-  received(
-    { name: "\ufeffa", password: "\ufeffsecret", value: "\ufeffv", group: "b\ufeff" },
-    codec,
-  );
-  received({ name: "\ufeffa", key: `\ufeffa/${"7".padStart(20, "0")}` }, codec);
-  expect(warn.mock.calls.map(([fields]) => fields)).toEqual([{ parameter: "name", text: "a" }]);
-  received({ names: Array.from({ length: 50 }, (_, at) => `\ufeff${at}`) }, codec);
-  expect(warn).toHaveBeenCalledTimes(20);
 });

@@ -5,7 +5,7 @@ import { connect } from "holdfast-client";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { SeededRandom } from "../../src/base/random.js";
 import { startClients } from "./bytes/clients.js";
-import { type Program, startTypeScript } from "./bytes/program.js";
+import type { Program } from "./bytes/program.js";
 import { type Sample, samplesOf } from "./bytes/samples.js";
 import { holdfast } from "./cli/holdfast.js";
 import { Cluster, type Node } from "./harness/cluster.js";
@@ -141,22 +141,56 @@ test("undelete restores the marks of a key and its value, and queue work passes 
   expect((await run(["queue", "work", "files", "--until-empty", "--", "cat"])).out).toBe(text);
 });
 
-test("with exact names, TypeScript and Python exclude each other", async () => {
-  const exact = startTypeScript(node.url, undefined, { HOLDFAST_EXACT_NAMES: "true" });
-  onTestFinished(() => void exact.close());
-  for (const length of [10, 50, 61, 62, 300]) {
+test("TypeScript and Python exclude each other from a marked name, or TypeScript rejects it", async () => {
+  const { TypeScript, Python } = clients;
+  for (const length of [10, 50, 61]) {
     const name = `\ufeff${"n".repeat(length)}`;
-    const answers = [await exact.ask("lock", name), await clients.Python.ask("lock", name)];
-    answers.push(await exact.ask("unlock"), await clients.Python.ask("lock", name));
+    const answers = [await TypeScript.ask("lock", name), await Python.ask("lock", name)];
+    answers.push(await TypeScript.ask("unlock"), await Python.ask("lock", name));
     expect(answers.map(String), `${length}`).toEqual(["held", "busy", "released", "held"]);
   }
-  const warning = `"text":"${"n".repeat(62)}"`;
-  expect(
-    node
-      .log()
-      .split("\n")
-      .filter(line => line.includes(warning)),
-  ).toEqual([expect.stringContaining("byte order mark")]);
+  for (const length of [62, 300]) {
+    const name = `\ufeff${"n".repeat(length)}`;
+    expect(String(await Python.ask("lock", name))).toBe("held");
+    expect(String(await TypeScript.ask("lock", name))).toBe("rejected");
+  }
+});
+
+test("a key with a long marked name is rejected as text, but can be read and deleted", async () => {
+  const hf = connect(node.url);
+  onTestFinished(() => hf.close());
+  const [first, second] = [`\ufeffa/${"k".repeat(70)}`, `\ufeffb/${"k".repeat(70)}`];
+  for (const key of [first, second]) await clients.Python.ask("put", key, "marked");
+  await hf.kv.put(first.slice(1), "plain");
+
+  for (const args of [
+    ["get", first],
+    ["put", first, "new"],
+    ["del", first],
+  ]) {
+    const { code, err } = await run(args);
+    expect([code, err]).toEqual([4, expect.stringMatching(/byte order mark.*remove the mark/s)]);
+  }
+  // The rejected calls share their frame with a valid call.
+  const rejected = { code: "INVALID_PARAMETER", message: expect.stringContaining("U+FEFF") };
+  await Promise.all([
+    expect(hf.kv.delete(first)).rejects.toMatchObject(rejected),
+    expect(hf.kv.watch({ key: first })[Symbol.asyncIterator]().next()).rejects.toMatchObject(
+      rejected,
+    ),
+    expect(hf.kv.get(Buffer.from(first))).resolves.toMatchObject({ key: first, value: "marked" }),
+  ]);
+  expect(await hf.kv.delete(Buffer.from(first))).toBe(true);
+  expect((await hf.kv.get(first.slice(1)))?.value).toBe("plain");
+
+  const listed = await run(["range", "\ufeffb/", "--json"]);
+  expect(JSON.parse(listed.out)).toMatchObject([{ key: second, value: "marked" }]);
+  await run(["txn"], JSON.stringify({ success: [{ delete: { keyBase64: base64(second) } }] }));
+  expect(await hf.kv.get(Buffer.from(second))).toBeNull();
+});
+
+test("the option exactNames is rejected with its name", () => {
+  expect(() => connect(node.url, { exactNames: true } as never)).toThrow("exactNames");
 });
 
 const PURGERS: [string, (queue: string) => Promise<unknown>][] = [

@@ -75,7 +75,6 @@ const CONNECT_OPTIONS = new Set([
   "preferredEndpoints",
   "finishOnClose",
   "abortOnFailure",
-  "exactNames",
   "logger",
   "quiet",
   "intercept",
@@ -154,7 +153,6 @@ class ClientImpl implements Client {
       onServed: call => this.#placement.served(call),
       onMembersChanged: () => this.#discovery?.listSoon(),
     });
-    this.#requests.hasExactNames = options.exactNames === true;
     this.#placement = new Placement(platform, this.#link, this.#requests, linkOptions.urls);
     this.#keepAlive = new LeaseKeepAlive(platform, this.#requests, this.#link.policy);
     // A running lookup delays the process's exit, so a short program makes none in advance.

@@ -114,6 +114,11 @@ export interface Platform {
   readonly prepareDial?: ((url: string) => Promise<void>) | undefined;
   /** True if the user has configured TLS. Endpoints without a scheme then use TLS. */
   readonly hasTlsOptions?: boolean;
+  /**
+   * True in the web UI, whose names come from a node. Such a name is unambiguous even if it begins
+   * with a byte order mark.
+   */
+  readonly sendsStoredNames?: boolean;
   /** If this method is absent, both facts are assumed to be false. */
   tlsFacts?(): TlsFacts;
   /** Absent if the platform has no ambient context. */

@@ -82,12 +82,6 @@ export interface ConnectOptions {
    */
   readonly abortOnFailure?: boolean;
   /**
-   * Keeps the byte order mark at the start of a name or key of more than 64 bytes, as the clients
-   * for other languages do. Clients with and without this option use different locks and keys for
-   * such a name. Default: `HOLDFAST_EXACT_NAMES` in Node, or else false.
-   */
-  readonly exactNames?: boolean;
-  /**
    * Receives warnings about lost locks, outages, failed handlers and likely mistakes. Default:
    * `process.emitWarning` in Node, and the console in a browser.
    */

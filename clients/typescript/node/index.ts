@@ -1,5 +1,4 @@
 /** The Node entry point of holdfast-client, which uses the `ws` package. */
-import { invalid, switchOf } from "../core/arguments.js";
 import { connectArguments, type Endpoints } from "../core/connection/connect-arguments.js";
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
@@ -45,12 +44,6 @@ export interface ConnectOptions extends PlainOptions {
   readonly advanceLookups?: boolean;
 }
 
-function exactNamesIn({ HOLDFAST_EXACT_NAMES = "" }: NodeJS.ProcessEnv): boolean {
-  const isOn = switchOf(HOLDFAST_EXACT_NAMES);
-  if (isOn === null) throw invalid("HOLDFAST_EXACT_NAMES", "true or false");
-  return isOn;
-}
-
 /**
  * Creates a client for the cluster at `endpoints`, each given as `http://host:port` or `host:port`.
  * The default is `HOLDFAST_ENDPOINTS`, or else a node on this machine. If no user or token is
@@ -72,7 +65,6 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     allowStandby = false,
     advanceLookups = true,
     discover = process.env.HOLDFAST_DISCOVER ?? false,
-    exactNames = exactNamesIn(process.env),
     // The variable refers to the endpoints in the environment, which the caller may have replaced.
     preferredEndpoints = (endpoints === undefined && process.env.HOLDFAST_PREFERRED_ENDPOINTS) ||
       [],
@@ -83,7 +75,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
   const platform = advanceLookups ? base : withoutAdvanceLookups(base);
   const isObject = typeof options === "object" && options !== null;
   const known = isObject
-    ? withCredentials({ ...others, discover, exactNames, preferredEndpoints }, process.env)
+    ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)
     : options;
   const client = connectOver(
     allowStandby ? allowingStandby(platform) : platform,

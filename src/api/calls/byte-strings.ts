@@ -3,9 +3,15 @@
  * text becomes the byte string of its UTF-8 encoding and binary data becomes the byte string of its
  * bytes. Responses are converted back. Most values need no change and are not copied.
  */
-import { BYTE_FIELDS, isContent, isValue, MARK_BYTES, MAX_EXACT_BYTES } from "holdfast-protocol";
+import {
+  BYTE_FIELDS,
+  isContent,
+  isValue,
+  MARK_BYTES,
+  MARKED_NAME,
+  MAX_EXACT_BYTES,
+} from "holdfast-protocol";
 import type { Bytes } from "../../base/ports.js";
-import type { OnMarkedName } from "./marked-names.js";
 
 /**
  * Selects the encoding of values that are not plain text. With `json`, bytes that are not UTF-8
@@ -93,11 +99,9 @@ const VALUE_BYTES = 16;
 export class FieldCodec {
   readonly #bytes: Bytes;
   readonly #json: boolean;
-  readonly #onMarkedName: OnMarkedName | undefined;
   #encodedBytes = 0;
 
-  constructor(bytes: Bytes, spelling: Spelling, onMarkedName?: OnMarkedName) {
-    this.#onMarkedName = onMarkedName;
+  constructor(bytes: Bytes, spelling: Spelling) {
     this.#bytes = bytes;
     this.#json = spelling === "json";
   }
@@ -107,13 +111,16 @@ export class FieldCodec {
     return isAscii(text) ? text : this.#bytes.utf8Encode(text);
   }
 
-  /** See byte-order-mark.ts in the protocol for why long names and values lose their mark. */
+  /** byte-order-mark.ts in the protocol explains the rules for long text over msgpack. */
   #parameterOf(field: string, text: string): string {
     const bytes = this.asByteString(text);
-    if (!bytes.startsWith(MARK_BYTES) || (isContent(field) && !isValue(field))) return bytes;
-    if (!isValue(field)) this.#onMarkedName?.(field, text);
-    if (this.#json || bytes.length <= MAX_EXACT_BYTES) return bytes;
-    return this.asByteString(text.slice(1));
+    if (this.#json || bytes.length <= MAX_EXACT_BYTES || !bytes.startsWith(MARK_BYTES))
+      return bytes;
+    if (isContent(field) && !isValue(field)) return bytes;
+    const rest = this.asByteString(text.slice(1));
+    const isEscaped = rest.startsWith(MARK_BYTES) && rest.length > MAX_EXACT_BYTES;
+    if (isEscaped || isValue(field)) return rest;
+    throw new TextError(field, `${field} ${MARKED_NAME}`);
   }
 
   /** Decodes `bytes` as UTF-8. Returns null if they are not valid UTF-8. */

@@ -158,7 +158,9 @@ async function lastFailure(
   { job, definition }: Job,
   count: number,
 ): Promise<Pick<JobFacts, "failure" | "repair" | "isExcused">> {
-  const { runs } = await client.call("job.runs", { job, limit: LOOKED_AT_RUNS }, calls);
+  // As text, a long name with a byte order mark would be rejected, and fail the whole survey.
+  const params = { job: Buffer.from(job), limit: LOOKED_AT_RUNS };
+  const { runs } = await client.call("job.runs", params, calls);
   // A time that has been repeated is `done`, but still lists its failed attempt.
   const recent = runs
     .flatMap(({ slot, attempts }) =>

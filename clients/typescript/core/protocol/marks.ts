@@ -1,5 +1,15 @@
-/** Spells text that begins with a byte order mark so that nodes of every release keep the mark. */
-import { BYTE_ORDER_MARK, isContent, MAX_EXACT_BYTES, takesGrantKey } from "holdfast-protocol";
+/**
+ * Spells text that begins with a byte order mark so that nodes of every release keep the mark, and
+ * rejects a name that would be ambiguous. See byte-order-mark.ts in the protocol.
+ */
+import {
+  BYTE_ORDER_MARK,
+  isContent,
+  MARKED_NAME,
+  MAX_EXACT_BYTES,
+  takesGrantKey,
+} from "holdfast-protocol";
+import { ParameterError } from "./codec.js";
 import { bytesOf } from "./text.js";
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -9,24 +19,25 @@ const EXACT = new Set(["value", "prevValue", "after", "toKey"]);
 
 /**
  * Returns the parameters to send, which are `params` itself unless a text needs another spelling.
- * Names keep their mark only with `hasExactNames`, because the marks of released clients are lost.
+ * Throws `ParameterError` for a long name with a mark, unless `areStored` says that the names
+ * have come from a node.
  */
-export const keepingMarks = (op: string, params: Fields, hasExactNames: boolean): Fields =>
-  spelled(params, op, "", hasExactNames) as Fields;
+export const keepingMarks = (op: string, params: Fields, areStored: boolean): Fields =>
+  spelled(params, op, "", areStored) as Fields;
 
 /** `parent` is the name of the enclosing parameter, or the operation. */
-function spelled(value: unknown, field: string, parent: string, hasExactNames: boolean): unknown {
+function spelled(value: unknown, field: string, parent: string, areStored: boolean): unknown {
   if (typeof value === "string")
-    return value.charCodeAt(0) === 0xfeff ? markedText(value, field, parent, hasExactNames) : value;
+    return value.charCodeAt(0) === 0xfeff ? markedText(value, field, parent, areStored) : value;
   if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value;
   if (Array.isArray(value)) {
-    const items = value.map(item => spelled(item, field, parent, hasExactNames));
+    const items = value.map(item => spelled(item, field, parent, areStored));
     return items.some((item, at) => item !== value[at]) ? items : value;
   }
   let copy: Record<string, unknown> | null = null;
   for (const name in value) {
     const before = (value as Fields)[name];
-    const after = spelled(before, name, field, hasExactNames);
+    const after = spelled(before, name, field, areStored);
     if (after === before) continue;
     copy ??= { ...value };
     copy[name] = after;
@@ -34,7 +45,7 @@ function spelled(value: unknown, field: string, parent: string, hasExactNames: b
   return copy ?? value;
 }
 
-function markedText(text: string, field: string, parent: string, hasExactNames: boolean): unknown {
+function markedText(text: string, field: string, parent: string, areStored: boolean): unknown {
   const bytes = bytesOf(text);
   if (bytes.length <= MAX_EXACT_BYTES) return text;
   if (parent !== "labels") {
@@ -42,6 +53,7 @@ function markedText(text: string, field: string, parent: string, hasExactNames: 
     if (isGrantKey || EXACT.has(field)) return bytes;
     if (isContent(field)) return text;
   }
+  if (!areStored) throw new ParameterError(parent === "labels" ? parent : field, MARKED_NAME);
   // The node removes exactly one mark.
-  return hasExactNames ? BYTE_ORDER_MARK + text : text;
+  return BYTE_ORDER_MARK + text;
 }

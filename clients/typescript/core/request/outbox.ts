@@ -29,7 +29,7 @@ export interface OutboxOwner {
   lowestId(): number;
   /** Called after requests are sent. `stalledAtMs` is their earliest {@link Call.stalledAtMs}. */
   onSent(stalledAtMs: number, nowMs: number): void;
-  /** Called if the request with this id does not fit into a frame. */
+  /** Called if the request with this id cannot be encoded, or does not fit into a frame. */
   onUnsendable(id: number, failure: HoldfastError): void;
   /**
    * Called when requests are held back only because waiting requests may still be in transit. The
@@ -40,8 +40,6 @@ export interface OutboxOwner {
 }
 
 export class Outbox {
-  /** The option `exactNames`. */
-  hasExactNames = false;
   readonly #platform: Platform;
   readonly #link: Link;
   readonly #owner: OutboxOwner;
@@ -183,11 +181,17 @@ export class Outbox {
 
   #send(calls: readonly Call[], cancels: readonly number[]): void {
     const low = this.#owner.lowestId();
-    const messages: object[] = calls.map(({ id, op, params: plain, labelledParams }, at) => {
-      const params = keepingMarks(op, labelledParams ?? plain, this.hasExactNames);
-      // Only the first request needs to carry `low`, the lowest unanswered request id.
-      return at === 0 ? { id, op, params, low } : { id, op, params };
-    });
+    const areStored = this.#platform.sendsStoredNames === true;
+    const messages: object[] = [];
+    for (const { id, op, params: plain, labelledParams } of calls) {
+      try {
+        const params = keepingMarks(op, labelledParams ?? plain, areStored);
+        // Only the first request needs to carry `low`, the lowest unanswered request id.
+        messages.push(messages.length === 0 ? { id, op, params, low } : { id, op, params });
+      } catch (error) {
+        this.#owner.onUnsendable(id, notEncodable(op, error));
+      }
+    }
     for (const cancel of cancels) messages.push({ cancel });
     this.#sendAll(messages);
   }

@@ -50,10 +50,6 @@ export class Requests {
     this.#responses.onLost = listener;
   }
 
-  set hasExactNames(hasExactNames: boolean) {
-    this.#dispatcher.outbox.hasExactNames = hasExactNames;
-  }
-
   set holdings(holdings: Holdings) {
     this.#dispatcher.calls.holdings = holdings;
   }

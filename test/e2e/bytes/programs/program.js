@@ -37,7 +37,11 @@ for await (const line of createInterface(process.stdin)) {
   const result = await COMMANDS[command]?.(
     Buffer.from(name, "base64").toString(),
     Buffer.from(data, "base64"),
-  );
+  ).catch(error => {
+    if (error.code === "INVALID_PARAMETER" && /byte order mark/.test(error.message))
+      return "rejected";
+    throw error;
+  });
   console.log(Buffer.from(result ?? "").toString("base64"));
 }
 await hf.close();
