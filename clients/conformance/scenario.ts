@@ -332,10 +332,11 @@ export class Player {
     return this.#driver.told(`${this.#prefix}${of}`);
   }
 
-  async #result({ result, ok, error, outcome, mentions }: Fields): Promise<void> {
+  async #result({ result, ok, error, orError, outcome, mentions }: Fields): Promise<void> {
     const told = await this.#until(`the result of ${result}`, () =>
       this.#told(String(result)).find(one => "ok" in one || "error" in one),
     );
+    if (orError !== undefined && (told.error as Fields | undefined)?.code === orError) return;
     if (error === undefined && outcome === undefined) {
       if (!("ok" in told)) throw new Error(`the call failed: ${JSON.stringify(told.error)}`);
       for (const [name, value] of Object.entries((ok ?? {}) as Fields))
