@@ -20,14 +20,16 @@ class World extends RestoredHoldings {
   readonly methods = methodsOf(this);
 
   /** Returns the list that receives the responses, in the form of the JSON gateway. */
-  async etcd(name: string, json: object): Promise<object[]> {
+  async etcd(name: string, json: object, isOver = () => false): Promise<object[]> {
     const method = this.methods.get(name)!;
     const responses: object[] = [];
     const call: RpcStream<unknown> = {
       metadata: {},
       source: new ClientSource({ address: "", connection: {} }),
       caller: localAdminAt(""),
-      isOver: false,
+      get isOver() {
+        return isOver();
+      },
       whenOver: () => {},
       receiveCancellation: async () => {},
       send: response => responses.push(method.response.toJson(response)) > 0,
@@ -69,11 +71,11 @@ const leader = { name, key, rev: recipe.token, lease: ID };
 const FREE = base64("free");
 
 /** The transaction with which Go's `concurrency.Mutex` requests a lock. */
-function mutex(lockName: string) {
-  const key = base64(`${lockName}/${BACKUP.lease}`);
+function mutex(lockName: string, lease = BACKUP.lease) {
+  const key = base64(`${lockName}/${lease}`);
   return {
     compare: [{ key, target: "CREATE", create_revision: 0 }],
-    success: [{ request_put: { key, lease: ID } }],
+    success: [{ request_put: { key, lease: BigInt(`0x${lease}`).toString() } }],
     failure: [{ request_range: { key } }],
   };
 }
@@ -84,6 +86,7 @@ const EXPIRED = "mutex: session is expired";
 const REJECTED = [
   ["Put", { key: base64(`free/${BACKUP.lease}`), lease: ID }, NOT_FOUND],
   ["Txn", mutex("free"), NOT_FOUND],
+  ["Txn", mutex(recipe.name), NOT_FOUND],
   ["Lock", { name: FREE, lease: ID }, NOT_FOUND],
   ["Lock", { name, lease: ID }, EXPIRED],
   ["Campaign", { name: FREE, lease: ID }, NOT_FOUND],
@@ -96,7 +99,6 @@ const UNAFFECTED = [
   ["RangeStream", { key }],
   ["Put", { key: FREE, lease: ID }],
   ["DeleteRange", { key }],
-  ["Txn", mutex(recipe.name)],
   ["LeaseGrant", { ID: 7, TTL: 60 }],
   ["LeaseRevoke", { ID }],
   ["LeaseTimeToLive", { ID }],
@@ -140,15 +142,60 @@ describe("with a lease from the backup", () => {
 });
 
 test.each([
-  ["Lock", 7],
-  ["Lock", 0],
-  ["Campaign", 7],
-])("%s with lease %i waits until the quiet time ends", async (method, lease) => {
+  ["Lock", { name: FREE, lease: 7 }],
+  ["Lock", { name: FREE, lease: 0 }],
+  ["Campaign", { name: FREE, lease: 7 }],
+  ["Txn", mutex("free", "7")],
+])("%s %j waits until the quiet time ends", async (method, request) => {
   const s = new World({ quietMs: 2_000 });
   await s.etcd("LeaseGrant", { ID: 7, TTL: 60 });
-  const responses = await s.etcd(method, { name: FREE, lease });
+  const responses = await s.etcd(method, request);
   await s.pass(1_500);
   expect(responses).toEqual([]);
   await s.pass(1_500);
   expect(responses).toEqual(SUCCESS);
+});
+
+describe("in a long quiet time", () => {
+  async function quietWorld(): Promise<World> {
+    const s = new World({ quietMs: 3_600_000 });
+    await s.etcd("LeaseGrant", { ID: 7, TTL: 60 });
+    return s;
+  }
+  async function shorten(s: World): Promise<void> {
+    s.do("recovery.update", { quietMs: 0 });
+    await s.pass(3_000);
+  }
+
+  test("a mutex proceeds soon after an operator has ended that time", async () => {
+    const s = await quietWorld();
+    const responses = await s.etcd("Txn", mutex("free", "7"));
+    await shorten(s);
+    expect(responses).toMatchObject([{ succeeded: true }]);
+  });
+
+  test("a mutex that gives up leaves no request behind", async () => {
+    const s = await quietWorld();
+    let isOver = false;
+    const responses = await s.etcd("Txn", mutex("free", "7"), () => isOver);
+    isOver = true;
+    await shorten(s);
+    expect(responses).toEqual([{ error: "context canceled" }]);
+    expect(s.do("lock.inspect", { name: "free" })).toMatchObject({ holderCount: 0 });
+  });
+
+  test("a put of a mutex's key fails with the reason", async () => {
+    const responses = await (await quietWorld()).etcd("Put", { key: base64("free/7"), lease: 7 });
+    expect(responses).toEqual([{ error: expect.stringContaining("restored from a backup") }]);
+  });
+
+  test("observers from before and after the election report the leader once", async () => {
+    const s = await quietWorld();
+    const before = await s.etcd("Observe", { name: FREE });
+    const campaign = s.send("election.campaign", { name: "free", lease: "7", waitMs: -1 });
+    await shorten(s);
+    const key = base64(String((s.result(campaign) as { key: string }).key));
+    expect(before).toMatchObject([{ kv: { key } }]);
+    expect(await s.etcd("Observe", { name: FREE })).toMatchObject([{ kv: { key } }]);
+  });
 });

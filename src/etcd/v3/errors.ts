@@ -98,6 +98,16 @@ export class ResultTooLarge extends RpcError {
   }
 }
 
+/** The cluster is in the quiet time after a restore, and has not executed the request. */
+export class TooEarly extends RpcError {
+  readonly quietForMs: number;
+
+  constructor(text: string, quietForMs: number) {
+    super(unavailable, `holdfast: ${text}`);
+    this.quietForMs = quietForMs;
+  }
+}
+
 export const notAvailable = (what: string, instead = ""): RpcError =>
   holdfastError(unimplemented, `${what} is not available${instead}`);
 
@@ -160,6 +170,8 @@ export function endOfStream(reason: unknown): RpcError {
 export function errorOf({ code, message, details }: Failure): RpcError {
   if (code === "NOT_AUTHENTICATED") return notAuthenticated(details?.reason);
   if (code === "RESULT_TOO_LARGE") return new ResultTooLarge(textOf(message));
+  if (code === "UNAVAILABLE" && typeof details?.quietForMs === "number")
+    return new TooEarly(textOf(message), details.quietForMs);
   const known = BY_CODE[code];
   if (known !== undefined) return known();
   const status = code === "INVALID_PARAMETER" ? invalidArgument : failedPrecondition;

@@ -18,6 +18,7 @@ import { RpcError, STATUS } from "../grpc/status.js";
 import { ABANDONED, type Backend } from "./backend.js";
 import { ERRORS, errorOf } from "./errors.js";
 import type { Int64 } from "./messages.js";
+import { requestLock } from "./quiet-time.js";
 import { byteString, hexOf } from "./values.js";
 
 /**
@@ -64,7 +65,7 @@ export async function enter(
   const key = `${byteString(name)}/${lease}`;
   let tried = 0;
   while (!call.isOver) {
-    const { revision: now, results } = await backend.ask(call, "kv.txn", {
+    const { revision: now, results } = await requestLock(backend, call, {
       compare: [{ key, target: "createRevision", op: "=", to: 0 }],
       success: [{ put: { key, value, lease } }],
       failure: [{ range: { key, limit: 1 } }],

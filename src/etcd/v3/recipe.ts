@@ -8,7 +8,9 @@ import type { TxnBranches, TxnOperation, TxnResult } from "holdfast-protocol";
 import { isLeaseId } from "../../base/ids.js";
 import type { RpcCall } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
+import { ERRORS } from "./errors.js";
 import { isNamedAfter, leave } from "./leave.js";
+import { requestLock } from "./quiet-time.js";
 import { isOneKey } from "./range.js";
 import type { Span } from "./values.js";
 
@@ -41,14 +43,19 @@ export async function runTxn(
     const results = deleted === 0 ? [] : [{ delete: { revision, deleted } }];
     return { revision, succeeded: deleted > 0, results };
   }
-  const result = await backend.ask(call, "kv.txn", txn);
-  const adoption = result.succeeded || !isGrpc(call) ? null : adoptionIn(txn);
-  if (adoption === null) return result;
+  const adoption = isGrpc(call) ? adoptionIn(txn) : null;
+  if (adoption === null) return backend.ask(call, "kv.txn", txn);
+  const result = await requestLock(backend, call, txn);
+  if (result.succeeded) return result;
   // The first attempt has only read. Adding the write to every attempt would slow down each lock.
   // The write comes first, so that the client reads the key's current version.
-  const failure = [adoption, ...(txn.failure ?? [])];
-  const again = await backend.ask(call, "kv.txn", { ...txn, failure });
-  return again.succeeded ? again : { ...again, results: again.results.slice(1) };
+  const failure = [adoption.step, ...(txn.failure ?? [])];
+  const again = await requestLock(backend, call, { ...txn, failure });
+  if (again.succeeded) return again;
+  // A key from a backup may be the oldest although the lost cluster has granted its lock again.
+  const lease = await backend.ask(call, "lease.get", { lease: adoption.lease });
+  if (lease.ended !== undefined || lease.isRestored === true) throw ERRORS.leaseNotFound();
+  return { ...again, results: again.results.slice(1) };
 }
 
 interface Creation {
@@ -65,9 +72,9 @@ function creationIn({ compare = [] }: TxnBranches): Creation | null {
 
 /**
  * Matches the transaction that creates a request, or reads the existing request to continue with
- * it. Returns the step that writes the existing request again.
+ * it. Returns the request's lease, and the step that writes the existing request again.
  */
-function adoptionIn(txn: TxnBranches): TxnOperation | null {
+function adoptionIn(txn: TxnBranches): { lease: string; step: TxnOperation } | null {
   const creation = creationIn(txn);
   const { success = [], failure = [] } = txn;
   const [[first], [read]] = [success, failure];
@@ -79,12 +86,13 @@ function adoptionIn(txn: TxnBranches): TxnOperation | null {
   const isShort = success.length <= 2 && failure.length <= 2;
   const isRecipe = readsKey && isShort && failure.every(step => "range" in step);
   if (!isRecipe) return null;
-  return {
+  const step: TxnOperation = {
     txn: {
       compare: [{ key, target: "lease", op: "=", lease }],
       success: [{ put: { key, lease, keepValue: true } }],
     },
   };
+  return { lease, step };
 }
 
 /** Matches the transaction of `Election.Resign`, and returns the request that it deletes. */

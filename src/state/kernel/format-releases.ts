@@ -46,6 +46,9 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
   {
     format: 13,
     release: "0.13.0",
-    enables: ["A lock cannot use the lease that was created for another lock."],
+    enables: [
+      "A lock, run or claim cannot use the lease that was created for another lock.",
+      "etcd's mutex and election wait for the quiet time after a restore.",
+    ],
   },
 ];

@@ -342,6 +342,10 @@ export const SINCE = {
 
   // Format 13 (not released)
 
-  /** A private lease holds only the lock request that it was created for. */
+  /** A lock request's private lease acquires no other lock, run, item or share. */
   unsharedPrivateLeases: 13,
+  /** The key of etcd's lock recipe cannot be created in the quiet time. */
+  quietEtcdLocks: 13,
+  /** The grants at the end of the quiet time have a revision of their own. */
+  revisionAfterQuietTime: 13,
 } as const;

@@ -177,6 +177,8 @@ export interface MachineOutput {
   waitEnded(end: RequestEnd): void;
   /** A request that does not wait was rejected. Called for each of its names, even a free one. */
   tryFailed?(name: string): void;
+  /** The waiters for this lock are about to be granted, without a change to any key. */
+  quietTimeEnded?(name: string): void;
   /** The number of requests that wait for this lock has changed. */
   waitersChanged(name: string, before: number, after: number): void;
   yieldAsked(ask: YieldAsk): void;

@@ -156,8 +156,8 @@ export class WatchHub {
   }
 
   /**
-   * Called when a request that was waiting for another lock is granted without any change to its
-   * key.
+   * Called when a request is granted without any change to its queue, because it was waiting for
+   * another lock or for the end of the quiet time. `key` is any key of that queue.
    */
   granted(key: string): void {
     this.#live.granted(key);

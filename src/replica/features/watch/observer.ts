@@ -4,18 +4,21 @@
  * request includes the revision of the grant. The current head of the queue also includes that
  * revision.
  *
- * A request can be first in this queue while it waits for other locks. Such a request is granted
- * without any change to this queue, so the hub reports the grant separately.
+ * A request can be first in this queue while it waits for other locks, or for the end of the quiet
+ * time. Such a request is granted without any change to this queue, so the hub reports the grant
+ * separately.
  */
 import type { Leader } from "holdfast-protocol";
 import {
   type ActiveRequest,
   type Change,
   firstHolder,
+  inspectLock,
   isActiveRequest,
   type KvRecord,
   type LockRequest,
   requestStatus,
+  SINCE,
 } from "../../../state/index.js";
 import type { Handler } from "../../kernel/calls/call.js";
 import type { ClientConnection } from "../../kernel/calls/connection.js";
@@ -31,6 +34,8 @@ interface LeaderChange {
    */
   readonly order: 0 | 1 | 2;
   readonly leader: Leader | null;
+  /** True if a leader starts after it has waited. */
+  readonly hasWaited?: boolean;
 }
 
 class Observer extends WatchStream {
@@ -87,7 +92,8 @@ class Observer extends WatchStream {
     for (let i = 0; i < handovers.length; i++) {
       const handover = handovers[i];
       const next = handovers[i + 1];
-      if (handover === undefined || handover.revision < this.#from) continue;
+      if (handover === undefined) continue;
+      if (handover.revision < this.#from && !this.#mayBeUnseen(handover)) continue;
       // A new leader follows in the same revision, so report only the new leader.
       if (handover.leader === null && next?.revision === handover.revision && next.leader !== null)
         continue;
@@ -96,6 +102,19 @@ class Observer extends WatchStream {
   }
 
   quiet(): void {}
+
+  /**
+   * On an older log format, the first leader after a restore is elected at a revision that the
+   * client may have seen before the election. Repeating that leader is better than omitting it.
+   */
+  #mayBeUnseen({ revision, leader, hasWaited }: LeaderChange): boolean {
+    const { state } = this.#core.machine;
+    const { restore, entryFormat } = state;
+    if (restore === null || entryFormat >= SINCE.revisionAfterQuietTime) return false;
+    if (leader === null || hasWaited !== true || revision !== this.#from - 1) return false;
+    const { recent } = inspectLock(state, this.#name, 0);
+    return !recent.some(({ token }) => token > restore.revision && token < leader.token);
+  }
 
   #handoversOf(changes: readonly Change[]): LeaderChange[] {
     const handovers: LeaderChange[] = [];
@@ -106,6 +125,7 @@ class Observer extends WatchStream {
         revision: request.grantRevision,
         order: 1,
         leader: this.#leader(record, request),
+        hasWaited: request.grantedMs > request.enteredMs,
       });
     };
     for (const { record, prev, revision } of changes) {
@@ -131,7 +151,8 @@ class Observer extends WatchStream {
     if (status.kind !== "granted") return;
     this.#leaderKey = head.key;
     const leader = leaderOf(this.#name, head, this.#core.clusterNowMs());
-    handovers.push({ revision: status.grant.revision, order: 1, leader });
+    const { revision, waitedMs } = status.grant;
+    handovers.push({ revision, order: 1, leader, hasWaited: waitedMs > 0 });
   }
 
   /**

@@ -104,6 +104,10 @@ export class Applier implements MachineOutput {
     this.#core.lockMetrics.granted(grant);
   }
 
+  quietTimeEnded(name: string): void {
+    this.#core.watches.granted(`${name}/`);
+  }
+
   postponesGrant(record: ActiveRequest): boolean {
     return this.#postponed.postpone(record);
   }

@@ -60,7 +60,9 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   UNAVAILABLE: d =>
     d.isHeld === true
       ? `sequence ${shown(d, "name")} is held because the cluster was restored; retry once an operator has set it, see holdfast recovery status`
-      : `the cluster was restored and will not issue numbers for another ${Math.ceil(Number(d.quietForMs) / 1000)} s; retry then`,
+      : d.name === undefined
+        ? `${restoredText(Number(d.quietForMs))}; retry then`
+        : `the cluster was restored and will not issue numbers for another ${Math.ceil(Number(d.quietForMs) / 1000)} s; retry then`,
   ONE_ENTRY_PER_LINE: () =>
     "one command may create only one request per lock; use separate commands",
   RULE_MISMATCH: d =>

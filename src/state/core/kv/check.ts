@@ -68,7 +68,22 @@ export function checkLease(state: ReplicatedState, lease: string): Refusal | nul
 
 /** Checks that the lease may acquire a lock, a run, an item or a share. */
 export const checkHoldingLease = (state: ReplicatedState, lease: string): Refusal | null =>
-  checkLease(state, lease) ?? checkNotRestored(state, lease);
+  checkLease(state, lease) ?? checkNotRestored(state, lease) ?? checkNotPrivate(state, lease);
+
+/**
+ * Rejects the private lease of a lock request. That lease ends with its request, and would take
+ * everything else with it. The private lease of a key or of claimed items is safe, because it ends
+ * only once it holds nothing.
+ */
+export function checkNotPrivate(state: ReplicatedState, lease: string): Refusal | null {
+  if (state.applying.format < SINCE.unsharedPrivateLeases) return null;
+  const key = state.leases.get(lease)?.belongsTo ?? "";
+  if (key === "" || state.kv.get(key)?.request?.ownsLease !== true) return null;
+  return invalidBecause(
+    "lease",
+    "this lease was created for another lock or run, and ends with it; create a lease with lease.grant, and use that lease for both",
+  );
+}
 
 /** Checks that `more` keys can be attached to the lease. */
 export function checkLeaseRoom(
@@ -117,7 +132,7 @@ function isReserved({ applying }: ReplicatedState, key: string, revision: number
 /**
  * Rejects a plain put whose key would join a semaphore's queue. A client that creates its lock
  * request with a plain put (etcd's lock recipe) does not know about permits and would consider
- * itself the only holder. As in `lock.acquire`, the lease must not be from before a restore.
+ * itself the only holder. The lease must pass the same checks as in `lock.acquire`.
  */
 export function checkPlainKey(
   state: ReplicatedState,
@@ -127,7 +142,21 @@ export function checkPlainKey(
 ): Refusal | null {
   const queue = lockNameOfNewKey(key, revision, lease);
   if (queue === "") return null;
-  return checkNotRestored(state, lease) ?? checkSettings(state, queue, "exclusive", 0);
+  return (
+    checkNotRestored(state, lease) ??
+    checkNotPrivate(state, lease) ??
+    checkSettings(state, queue, "exclusive", 0) ??
+    (isSequencedForm(key) ? null : checkNotQuiet(state))
+  );
+}
+
+/**
+ * A client of etcd's lock recipe waits for no grant. It holds the lock as soon as its key is the
+ * oldest, so only rejecting the key keeps the client out during the quiet time.
+ */
+function checkNotQuiet(state: ReplicatedState): Refusal | null {
+  if (!state.isQuiet || state.applying.format < SINCE.quietEtcdLocks) return null;
+  return refuse("UNAVAILABLE", { quietForMs: state.quietTime.untilMs - state.clusterTimeMs });
 }
 
 /** Returns `NOT_HELD` if the guard's grant is not held, or `NOT_CLAIMED` for a lost claim. */

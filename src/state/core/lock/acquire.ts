@@ -4,11 +4,18 @@
  */
 
 import { type CommandResult, type Refusal, refuse } from "../../kernel/command/result.js";
-import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
-import { checkHoldingLease, checkLeaseRoom, checkName, checkValue, invalid } from "../kv/check.js";
+import {
+  checkLease,
+  checkLeaseRoom,
+  checkName,
+  checkNotPrivate,
+  checkValue,
+  invalid,
+} from "../kv/check.js";
 import { DEFAULTS } from "../kv/record.js";
 import { checkNewLease, checkOwnerAndLabels } from "../lease/lease-commands.js";
+import { checkNotRestored } from "../lease/restored.js";
 import type { AcquireCommand } from "./acquire-codec.js";
 import { mayHold } from "./admit.js";
 import { checkDeadlock } from "./deadlock.js";
@@ -59,20 +66,15 @@ function checkAcquire(
   if (typeof lease !== "string") {
     return checkNewLease(state, lease.id, lease.ttlMs) ?? checkAllSettings(state, command, names);
   }
+  // A repeated request must learn its key, so reentry is reported even for a private lease.
   return (
-    checkHoldingLease(state, lease) ??
-    checkNotPrivate(state, lease) ??
+    checkLease(state, lease) ??
+    checkNotRestored(state, lease) ??
     checkLeaseRoom(state, lease, names.length) ??
     checkReentry(state, command, lease, names) ??
+    checkNotPrivate(state, lease) ??
     checkAllSettings(state, command, names)
   );
-}
-
-/** A private lease ends with its own request, which would also end every other lock on the lease. */
-function checkNotPrivate(state: ReplicatedState, lease: string): Refusal | null {
-  if (state.applying.format < SINCE.unsharedPrivateLeases) return null;
-  const key = state.leases.get(lease)?.belongsTo ?? "";
-  return state.kv.get(key)?.request?.ownsLease === true ? invalid("lease") : null;
 }
 
 function checkNames(state: ReplicatedState, command: AcquireCommand): Refusal | null {

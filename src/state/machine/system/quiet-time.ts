@@ -13,6 +13,7 @@
  */
 
 import { wakeWorkers } from "../../features/queues/transition.js";
+import { SINCE } from "../../kernel/formats.js";
 import { WORK } from "../../kernel/work.js";
 import type { ReadonlyState, ReplicatedState } from "../replicated-state.js";
 
@@ -51,6 +52,7 @@ export function longestHoldMs(state: ReadonlyState): number {
 export function endQuietTime(state: ReplicatedState): void {
   const { applying, lockQueues, quietTime, workQueues } = state;
   let looked = 0;
+  let hasWaiters = false;
   let next: string | null = null;
   lockQueues.scan(quietTime.settledTo, null, queue => {
     if (looked === MAX_QUEUES) {
@@ -58,9 +60,15 @@ export function endQuietTime(state: ReplicatedState): void {
       return false;
     }
     looked++;
-    if (queue.granted < queue.size) state.touch(queue);
+    if (queue.granted === queue.size) return true;
+    hasWaiters = true;
+    state.touch(queue);
+    applying.out.quietTimeEnded?.(queue.name);
     return true;
   });
+  // The grants change no key. Without a revision of their own, an observer that resumes after the
+  // current revision could not tell whether it has seen them.
+  if (hasWaiters && applying.format >= SINCE.revisionAfterQuietTime) state.beginWrite();
   applying.spend(looked * WORK.change);
   quietTime.settledTo = next ?? "";
   if (next !== null) return;

@@ -21,13 +21,16 @@ const QUIET_MS = 3_000;
 const PAST_QUIET_MS = QUIET_MS + 200;
 const { locks, contested, claim } = BACKUP;
 const [lease, ttlMs, waitMs] = ["e", 600_000, -1];
-const QUEUED = { key: `queued/${lease}`, value: "", lease };
+const MUTEX_KEY = { key: `mutex/${lease}`, value: "", lease };
 
-/** A cluster in which a client has a new lease, and has requested a free lock with a put. */
+/** Requests a lock without waiting for it, and returns the key of the request. */
+const enqueue = (s: RestoredHoldings, prefix: string): string =>
+  String(s.do("kv.append", { prefix, value: "", lease }).key);
+
+/** A cluster in which a client has a new lease. */
 function restored(quietMs: number): RestoredHoldings {
   const s = new RestoredHoldings({ quietMs });
   s.do("lease.grant", { lease, ttlMs });
-  s.do("kv.put", QUEUED);
   return s;
 }
 
@@ -59,15 +62,16 @@ const GRANTING: readonly (readonly [response: object, calls: Calls])[] = [
         { job: "once", slot: 2 },
         { job: "idle", slot: 2, asJob: true },
       ),
+      "kv.put": [MUTEX_KEY],
       "sequence.next": [NUMBER, { ...NUMBER, key: "order" }, { ...NUMBER, item: ITEM }],
       "kv.txn": inEachBranch(
+        { put: MUTEX_KEY },
         { draw: NUMBER },
         { draw: { ...NUMBER, key: "order" } },
         { append: { prefix: "numbered", value: "", sequence: "numbers" } },
       ),
     },
   ],
-  [{ code: "WAIT_TIMEOUT" }, { "lock.wait": [{ key: QUEUED.key, waitMs: 100 }] }],
   [{ code: "NO_RUN_DUE" }, { "job.claim": withEitherLease({ job: "frequent", waitMs: 2_000 }) }],
   [{ code: "ok", items: [] }, { "queue.claim": withEitherLease({ name: "ready" }) }],
 ];
@@ -102,7 +106,8 @@ const UNBLOCKING = [
 /** The operations without a case above. The changes of membership bypass the state machine. */
 const REMAINING = OPERATION_NAMES.filter(name => {
   const { kind, needs } = OPERATION_TABLE[name];
-  const hasCase = [...granting, ...UNBLOCKING].some(([operation]) => operation === name);
+  const hasCase =
+    name === "lock.wait" || [...granting, ...UNBLOCKING].some(([operation]) => operation === name);
   return !hasCase && !(kind === "write" && needs === "local");
 }).map((name): Call => [name, name === "recovery.update" ? {} : EXAMPLES[name][0][0]!]);
 
@@ -112,16 +117,27 @@ describe("in the quiet time", () => {
     expect(s.answer(operation, params)).toMatchObject(response);
     expect(s.machines[0]!.quietForMs).toBeGreaterThan(0);
     s.loop.advance(PAST_QUIET_MS);
-    // A wait that timed out has cancelled its request.
-    s.do("kv.put", QUEUED);
     const after = s.answer(operation, params);
     expect(after).toMatchObject({ code: "ok" });
     expect(after).not.toMatchObject(response);
   });
 
+  test("lock.wait gets nothing until that time ends", () => {
+    const s = restored(QUIET_MS);
+    const wait = () => s.answer("lock.wait", { key: enqueue(s, "queued"), waitMs: 100 });
+    expect(wait()).toMatchObject({ code: "WAIT_TIMEOUT" });
+    s.loop.advance(PAST_QUIET_MS);
+    expect(wait()).toMatchObject({ code: "ok" });
+  });
+
   test("every response field that can contain a new token or number has a case", () => {
-    const received = granting.flatMap(([operation, params]) =>
-      pathsTo(restored(0).do(operation, params), () => true).map(path => `${operation} ${path}`),
+    const s = restored(0);
+    const results = [
+      ...granting.map(([name, params]) => [name, restored(0).do(name, params)] as const),
+      ["lock.wait", s.do("lock.wait", { key: enqueue(s, "queued") })] as const,
+    ];
+    const received = results.flatMap(([operation, result]) =>
+      pathsTo(result, () => true).map(path => `${operation} ${path}`),
     );
     // Reads and keep-alives only mention tokens, and the tokens of logins are not fencing tokens.
     const issued = fieldsOf("result", /(token|first|number)$/i).filter(field => {
@@ -162,9 +178,9 @@ describe("in the quiet time", () => {
 
   test.each(["lock.release", "election.resign"] as const)("%s hands over to nobody", operation => {
     const s = restored(QUIET_MS);
-    s.do("kv.put", { key: `contested/${lease}`, value: "", lease });
+    const toKey = enqueue(s, "contested");
     const holders = () => s.do("lock.inspect", { name: "contested" }).holders;
-    s.do(operation, { key: contested.key, toKey: `contested/${lease}` });
+    s.do(operation, { key: contested.key, toKey });
     expect(holders()).toEqual([]);
     s.loop.advance(PAST_QUIET_MS);
     expect(holders()).toMatchObject([{ lease }]);
@@ -172,7 +188,7 @@ describe("in the quiet time", () => {
 
   test("every other operation is answered as usual, and grants nothing", () => {
     const run = (s: RestoredHoldings) => {
-      const waiting = s.send("lock.wait", { key: QUEUED.key });
+      const waiting = s.send("lock.wait", { key: enqueue(s, "queued") });
       const codes = REMAINING.map(call => `${call[0]} ${s.code(s.send(...call))}`);
       return { codes, isGranted: waiting.outcome?.ok === true };
     };
@@ -218,11 +234,14 @@ test("callers learn why they get nothing", () => {
   const waits = client.call("lock.acquire", { name: "a", ttlMs: 10_000, waitMs: -1 });
   const tried = client.call("lock.acquire", { name: "b", ttlMs: 10_000 });
   const claim = client.call("slot.claim", { job: "j", slot: 1, ttlMs: 10_000 });
-  expect([s.code(tried), s.code(claim)]).toEqual(["LOCK_HELD", "UNAVAILABLE"]);
-  const failures = [tried, claim].map(({ outcome }) => outcome?.ok === false && outcome.failure);
+  s.result(client.call("lease.grant", { lease, ttlMs }));
+  const calls = [tried, claim, client.call("kv.put", MUTEX_KEY)];
+  expect(calls.map(call => s.code(call))).toEqual(["LOCK_HELD", "UNAVAILABLE", "UNAVAILABLE"]);
+  const failures = calls.map(({ outcome }) => outcome?.ok === false && outcome.failure);
   expect(failures).toMatchObject([
     { message: expect.stringContaining("restored from a backup"), details: { holders: [] } },
     { message: expect.stringContaining("restored from a backup") },
+    { message: expect.stringContaining("will not grant locks") },
   ]);
   const info = s.result(client.call("lock.inspect", { name: "a" }));
   expect(info).toMatchObject({ holderCount: 0, waiterCount: 1, quietForMs: expect.any(Number) });
