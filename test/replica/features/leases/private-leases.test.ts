@@ -16,7 +16,7 @@ interface Owner {
 const ttlMs = 60_000;
 
 class World extends Cluster {
-  readonly caller = this.client();
+  readonly #program = this.client();
 
   constructor() {
     super();
@@ -27,7 +27,7 @@ class World extends Cluster {
   }
 
   send([operation, params]: Call) {
-    return this.caller.call(operation, params as never);
+    return this.#program.call(operation, params as never);
   }
 
   do(call: Call): Owner {
