@@ -148,7 +148,7 @@ describe("a misspelt option is refused", () => {
   test("and an undefined one is not", async () => {
     const hf = untyped();
     cluster.scripts["kv.put"] = request => request.ok({ revision: 5, created: true });
-    const fate = watchFate(hf.kv.put("k", "v", { ifRevision: undefined, more: undefined }));
+    const fate = watchFate(hf.kv.put("k", "v", { ttlMs: undefined, more: undefined }));
     await cluster.settle();
     expect(fate.value).toEqual({ revision: 5, created: true });
   });

@@ -12,10 +12,8 @@ async function count(queue: Queue, options: object): Promise<number> {
 test.for<[string, number, (queue: Queue, id: number) => Promise<number>]>([
   ["requeue with ids and a tenant", 1, (queue, id) => queue.requeue([id], { tenant: "other" })],
   ["items with an undefined tenant", 1, queue => count(queue, { tenant: undefined })],
-  ["items with a misspelt tenant", 1, queue => count(queue, { tenantId: "other" })],
   ["requeue with ids", 0, (queue, id) => queue.requeue([id])],
   ["items with a tenant", 0, queue => count(queue, { tenant: "acme", state: "dead" })],
-  ["items with an unrelated option", 0, queue => count(queue, { limit: 5 })],
   [
     "requeue with an undefined tenant",
     0,

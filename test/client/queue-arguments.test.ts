@@ -43,18 +43,9 @@ test("only the current holder can push with heldBy", async () => {
 test("an option that has no effect causes one warning", async () => {
   for (const value of [1, 2]) {
     await queue.push(value, { group: "", dedupeKey: "" });
-    await queue.pushAll([{ value }], { dedupeKey: "k" } as never);
-    await hf.kv.txn({}, { heldBy: {} } as never);
-    hf.kv.list({ prefix: "", limit: 1 } as never);
   }
-  expect(await claimAll()).toHaveLength(4);
-  expectWarnings(
-    "empty group",
-    "empty dedupeKey",
-    "option dedupeKey",
-    "option heldBy",
-    "option limit",
-  );
+  expect(await claimAll()).toHaveLength(2);
+  expectWarnings("empty group", "empty dedupeKey");
 });
 
 test("a rounded integer causes one warning", async () => {

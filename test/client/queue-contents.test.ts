@@ -36,11 +36,12 @@ test("a user who may not list items can requeue only all dead items at once", as
     await expect(contents.requeue(which, { tenant: "t" })).rejects.toThrow("denied");
 });
 
-test("the calls of release 0.5.0 still accept an object with further properties", async () => {
+test("listing and requeueing reject an object with further properties", async () => {
   const queue = (await begin()).connect().queue("q");
   const { id } = await queue.push(1, { delayMs: 9_000 });
   const context = { signal: new AbortController().signal, requestId: "7" };
-  for await (const item of queue.items(context)) expect(item.id).toBe(id);
-  expect(await queue.requeue(undefined, context)).toBe(0);
-  expect(await queue.requeue([id], context)).toBe(1);
+  const unknown = "unknown option requestId";
+  await expect(queue.items(context)[Symbol.asyncIterator]().next()).rejects.toThrow(unknown);
+  await expect(queue.requeue(undefined, context)).rejects.toThrow(unknown);
+  await expect(queue.requeue([id], context)).rejects.toThrow(unknown);
 });

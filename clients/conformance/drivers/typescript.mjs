@@ -166,7 +166,7 @@ const ACTIONS = {
     await clients.get(client).queue(queue).push(value, { group, labels });
   },
   async batch({ client, queue, items, group, of }) {
-    const options = { group, heldBy: results.get(of) };
+    const options = of === undefined ? { group } : { group, heldBy: results.get(of) };
     await clients.get(client).queue(queue).pushAll(items, options);
   },
   number: ({ client, sequence, key, keepMs }) =>

@@ -70,23 +70,50 @@ export const isSignal = (value: unknown): value is AbortSignal =>
 /** The names of options that a call accepts. */
 export type Options = ReadonlySet<string>;
 
-const CALL_OPTIONS = ["signal", "timeoutMs"];
 /** Returns `names` plus the options that every call accepts. */
 export const callOptions = (...names: readonly string[]): Options =>
-  new Set([...names, ...CALL_OPTIONS]);
+  new Set([...names, "signal", "timeoutMs"]);
+
+export const CALL_OPTIONS = callOptions();
+/** The options of a wait that has no time limit. */
+export const SIGNAL_OPTION: Options = new Set(["signal"]);
+
+/** The names of conditions, as options and as parameters of the protocol. */
+const CONDITIONS = new Set([
+  "ifRevision",
+  "ifValue",
+  "heldBy",
+  "prevExist",
+  "prevRevision",
+  "prevValue",
+  "compare",
+]);
 
 /**
- * Returns an error if `options` contains an unknown name. A misspelled option would otherwise be
- * ignored, and the caller would lose a condition or limit that it relies on. Options whose value is
- * undefined are allowed.
+ * Returns whether `name` must not be undefined. Otherwise `{ ifRevision: entry?.modRevision }`
+ * would make a write unconditional if the entry is missing.
+ */
+export const isCondition = (name: string): boolean => CONDITIONS.has(name);
+
+/**
+ * Returns an error if `options` contains an unknown name or an undefined condition, because the
+ * caller would lose a condition or limit that it relies on. Other options may be undefined.
  */
 export function unknownOption(options: unknown, known: Options): HoldfastError | null {
   if (options === undefined) return null;
   if (typeof options !== "object" || options === null) return invalid("options", "an object");
-  for (const name in options)
-    if (!known.has(name) && Reflect.get(options, name) !== undefined)
-      return errorOfOption(name, known);
+  for (const name in options) {
+    const isUndefined = Reflect.get(options, name) === undefined;
+    if (isUndefined && !isCondition(name)) continue;
+    if (!known.has(name)) return errorOfOption(name, known);
+    if (isUndefined) return undefinedCondition(name);
+  }
   return null;
+}
+
+function undefinedCondition(name: string): HoldfastError {
+  const advice = name === "ifRevision" ? '; pass "absent" if the key must not exist' : "";
+  return invalid(name, `defined, or omitted for an unconditional write${advice}`);
 }
 
 /** Throws the error that {@link unknownOption} returns, if there is one. */

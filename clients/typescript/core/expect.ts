@@ -1,5 +1,5 @@
 /** Declares to the diagnosis what is normal for a lock, an election or a work queue. */
-import { checkOptions, type Options } from "./arguments.js";
+import { CALL_OPTIONS, checkOptions, type Options } from "./arguments.js";
 import type { ClientContext } from "./context.js";
 import type { CallOptions } from "./types.js";
 
@@ -17,6 +17,7 @@ export async function declareExpectation(
 ): Promise<void> {
   // A missing argument must not remove a declaration, and neither must a misspelled field.
   checkOptions(normal ?? null, KNOWN[kind]);
+  checkOptions(options, CALL_OPTIONS);
   const declare = (name: string): Promise<void> =>
     context.request("diagnosis.expect", { ...normal, kind, name }, options, () => {});
   await Promise.all(names.map(declare));

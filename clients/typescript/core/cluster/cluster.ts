@@ -1,7 +1,9 @@
 /**
  * Implements the calls that report the connected node's status and change the cluster's membership.
  */
+
 import type { OperationName } from "holdfast-protocol";
+import { CALL_OPTIONS, callOptions, checkOptions } from "../arguments.js";
 import { asIs, type ClientContext } from "../context.js";
 import { Call } from "../request/call.js";
 import type { CallOptions } from "../types.js";
@@ -15,6 +17,9 @@ import type {
 
 type Params = Readonly<Record<string, unknown>>;
 
+const PROMOTE_OPTIONS = callOptions("replacing");
+const TRANSFER_OPTIONS = callOptions("to");
+
 /** Member names are always strings, so responses need no conversion. */
 export class ClusterImpl implements Cluster {
   readonly #context: ClientContext;
@@ -25,7 +30,8 @@ export class ClusterImpl implements Cluster {
     this.#toLeader = toLeader;
   }
 
-  status(options?: CallOptions): Promise<ClusterStatus> {
+  async status(options?: CallOptions): Promise<ClusterStatus> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request(
       "cluster.status",
       {},
@@ -34,7 +40,8 @@ export class ClusterImpl implements Cluster {
     );
   }
 
-  members(options?: CallOptions): Promise<ClusterMembers> {
+  async members(options?: CallOptions): Promise<ClusterMembers> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request(
       "cluster.members",
       {},
@@ -43,27 +50,31 @@ export class ClusterImpl implements Cluster {
     );
   }
 
-  add(member: NewMember, options?: CallOptions): Promise<MembersChanged> {
+  async add(member: NewMember, options?: CallOptions): Promise<MembersChanged> {
+    checkOptions(options, CALL_OPTIONS);
     const { name, peerUrls, promote, standby } = member;
     return this.#change("cluster.add", { name, peerUrls, promote, standby }, options);
   }
 
-  promote(
+  async promote(
     member: string,
     options: CallOptions & { readonly replacing?: string } = {},
   ): Promise<MembersChanged> {
+    checkOptions(options, PROMOTE_OPTIONS);
     const { replacing } = options;
     if (replacing === undefined) return this.#change("cluster.promote", { member }, options);
     return this.#removal("cluster.promote", { member, replacing }, options);
   }
 
-  remove(member: string, options?: CallOptions): Promise<MembersChanged> {
+  async remove(member: string, options?: CallOptions): Promise<MembersChanged> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#removal("cluster.remove", { member }, options);
   }
 
-  transfer(
+  async transfer(
     options: CallOptions & { readonly to?: string } = {},
   ): Promise<{ readonly leader: string }> {
+    checkOptions(options, TRANSFER_OPTIONS);
     const { to } = options;
     return this.#change("cluster.transfer", to === undefined ? {} : { to }, options);
   }

@@ -3,6 +3,7 @@
  * renew these leases.
  */
 
+import { CALL_OPTIONS, callOptions, checkOptions } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { type Page, pageOf } from "../protocol/parse.js";
 import { textsOf } from "../protocol/text.js";
@@ -17,6 +18,8 @@ import type {
   ListedLease,
 } from "./cluster-types.js";
 
+const GRANT_OPTIONS = callOptions("ttlMs", "lease", "owner", "labels");
+
 export class LeasesImpl implements Leases {
   readonly #context: ClientContext;
 
@@ -24,25 +27,30 @@ export class LeasesImpl implements Leases {
     this.#context = context;
   }
 
-  grant(options: LeaseGrantOptions): Promise<LeaseTime> {
+  async grant(options: LeaseGrantOptions): Promise<LeaseTime> {
+    checkOptions(options, GRANT_OPTIONS);
     const { ttlMs, lease, owner, labels } = options;
     const params = { ttlMs, lease, owner, labels };
     return this.#context.request("lease.grant", params, options, timeOf);
   }
 
-  keepalive(lease: string, options?: CallOptions): Promise<LeaseTime> {
+  async keepalive(lease: string, options?: CallOptions): Promise<LeaseTime> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request("lease.keepalive", { lease }, options, timeOf);
   }
 
-  revoke(lease: string, options?: CallOptions): Promise<LeaseRevoked> {
+  async revoke(lease: string, options?: CallOptions): Promise<LeaseRevoked> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request("lease.revoke", { lease }, options, revokedOf);
   }
 
-  get(lease: string, options?: CallOptions): Promise<LeaseDetails> {
+  async get(lease: string, options?: CallOptions): Promise<LeaseDetails> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request("lease.get", { lease }, options, detailsOf);
   }
 
   async *list(options?: CallOptions): AsyncGenerator<ListedLease, void, undefined> {
+    checkOptions(options, CALL_OPTIONS);
     let place: { readonly after?: string } = {};
     for (;;) {
       const { items, ok }: Page<ListedLease> = await this.#context.request(

@@ -1,4 +1,5 @@
 /** The grant of a job's run, which its holder finishes with an outcome. */
+import { CALL_OPTIONS, checkOptions } from "../arguments.js";
 import type { LockLostError } from "../errors.js";
 import { HeldGrant, noop } from "../lock/held.js";
 import { Call } from "../request/call.js";
@@ -43,6 +44,7 @@ export class HeldClaim extends HeldGrant implements Claim {
     note: string | undefined,
     options: CallOptions | undefined,
   ): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     const params = { key: this.key, outcome, ...(note === undefined ? {} : { note }) };
     const call = new Call("slot.finish", params, noop);
     call.lease = this.leaseId;

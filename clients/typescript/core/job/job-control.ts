@@ -1,6 +1,6 @@
 /** Defines, inspects, controls and lists the jobs whose schedule is stored in the cluster. */
 import type { OperationName, WireResultOf } from "holdfast-protocol";
-import { callOptions, checkOptions, invalid, reasonOf } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, invalid, reasonOf } from "../arguments.js";
 import { asIs, type ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import { pageOf } from "../protocol/parse.js";
@@ -23,7 +23,6 @@ import type {
 } from "./job-types.js";
 import { durationOf, present, type ScheduleSettings, timeOf } from "./settings.js";
 
-const CALL_OPTIONS = callOptions();
 const INSPECT_OPTIONS = callOptions("runs");
 const LOGS_OPTIONS = callOptions("at", "failed");
 const PAUSE_OPTIONS = callOptions("for", "reason", "why");

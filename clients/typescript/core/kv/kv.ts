@@ -1,5 +1,12 @@
 /** Implements the key-value API: reads, conditional writes, lists and watches. */
-import { callOptions, invalid, type Options, unknownOption } from "../arguments.js";
+import {
+  CALL_OPTIONS,
+  callOptions,
+  checkOptions,
+  invalid,
+  type Options,
+  unknownOption,
+} from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import type { HoldfastError } from "../errors.js";
 import type { Page } from "../protocol/parse.js";
@@ -32,7 +39,6 @@ const PAGE_SIZE = 1000;
 
 const LIST_OPTIONS = callOptions("prefix", "keysOnly", "order");
 const WATCH_OPTIONS = new Set(["key", "prefix", "from", "signal"]);
-const TXN_OPTIONS = callOptions();
 const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs", "keepLease");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
 const APPEND_OPTIONS = callOptions("heldBy", "session", "ttlMs");
@@ -107,7 +113,7 @@ export class KvImpl implements Kv {
   }
 
   list(options: ListOptions): EntryList {
-    this.#context.log.ignoredOptions("list", options, LIST_OPTIONS);
+    checkOptions(options, LIST_OPTIONS);
     const pages = new ListPages(this.#context, options);
     const entries = entriesOf(pages, options);
     return Object.defineProperty(entries, "revision", {
@@ -118,7 +124,7 @@ export class KvImpl implements Kv {
   watch(options: WatchOptions): AsyncIterable<Change> {
     if ((options?.key === undefined) === (options?.prefix === undefined))
       throw invalid("watch", "called with either a key or a prefix");
-    this.#context.log.ignoredOptions("watch", options, WATCH_OPTIONS);
+    checkOptions(options, WATCH_OPTIONS);
     const { key, prefix, from, signal } = options;
     const plan = {
       op: "watch.start" as const,
@@ -136,7 +142,8 @@ export class KvImpl implements Kv {
   }
 
   txn(txn: Txn, options?: CallOptions): Promise<TxnResult> {
-    this.#context.log.ignoredOptions("txn", options, TXN_OPTIONS);
+    const error = validateTxnOptions(options);
+    if (error !== null) return Promise.reject(error);
     const { heldBy } = txn;
     const guard = isGrant(heldBy) ? { heldBy: guardOf(heldBy as GrantOrItem) } : {};
     const params = { ...txn, ...guard } as unknown as Fields;
@@ -218,6 +225,13 @@ function validateGuard(guard: Guard | undefined, known: Options): HoldfastError 
     "heldBy",
     "the result of acquire(), { key }, { name, token }, or a claimed queue item",
   );
+}
+
+function validateTxnOptions(options: CallOptions | undefined): HoldfastError | null {
+  const error = unknownOption(options, CALL_OPTIONS);
+  return error?.details.field === "heldBy"
+    ? invalid("heldBy", "part of the transaction, as in txn({ success, heldBy })")
+    : error;
 }
 
 /** Converts the option `heldBy` to its parameter. Throws `INVALID_PARAMETER`. */

@@ -4,7 +4,7 @@
  * all changes of a revision in one step, so a transaction is never partly visible.
  */
 
-import { callOptions, checkOptions, checkText } from "../arguments.js";
+import { callOptions, checkOptions, checkText, SIGNAL_OPTION } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { bound } from "../base/scope.js";
 import type { ClientContext } from "../context.js";
@@ -97,9 +97,11 @@ export class LiveMapImpl implements LiveMap {
 
   until<T>(
     condition: (map: LiveMap) => T,
-    { signal }: Pick<CallOptions, "signal"> = {},
+    options: Pick<CallOptions, "signal"> = {},
   ): Promise<Truthy<T>> {
     return new Promise((resolve, reject) => {
+      checkOptions(options, SIGNAL_OPTION);
+      const { signal } = options;
       const stops: (() => void)[] = [];
       const stop = (): void => {
         for (const one of stops) one();

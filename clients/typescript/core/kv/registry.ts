@@ -1,6 +1,6 @@
 /** The service registry. Each instance is one key, attached to the lease of its registration. */
 import { withoutMark } from "holdfast-protocol";
-import { callOptions, checkOptions, invalid } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, invalid } from "../arguments.js";
 import { notify } from "../base/callbacks.js";
 import type { ClientContext } from "../context.js";
 import { randomId } from "../platform.js";
@@ -54,6 +54,7 @@ export class RegistryImpl<T> implements Registry<T> {
   }
 
   async members(options: CallOptions = {}): Promise<Members<T>> {
+    checkOptions(options, CALL_OPTIONS);
     return new MemberList<T>(await this.#kv.live({ ...options, prefix: `${this.name}/` }));
   }
 }

@@ -1,6 +1,6 @@
 /** Implements elections. An election is an exclusive lock whose holder publishes a value. */
 
-import { checkFunction, checkText } from "../arguments.js";
+import { CALL_OPTIONS, checkFunction, checkOptions, checkText } from "../arguments.js";
 import { sleep } from "../base/sleep.js";
 import { detailOf, isCausedBy } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
@@ -29,6 +29,8 @@ import type {
   ObserveOptions,
   WaitOptions,
 } from "./lock-types.js";
+
+const OBSERVE_OPTIONS = new Set(["from", "signal"]);
 
 export class ElectionImpl implements Election {
   readonly name: string;
@@ -117,7 +119,8 @@ export class ElectionImpl implements Election {
     await sleep(platform, RETRY_BACKOFF_MS, options?.signal);
   }
 
-  leader(options?: CallOptions): Promise<Leader | null> {
+  async leader(options?: CallOptions): Promise<Leader | null> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request("election.leader", { name: this.name }, options, ok =>
       leaderOf(ok.leader),
     );
@@ -128,6 +131,7 @@ export class ElectionImpl implements Election {
   }
 
   observe(options?: ObserveOptions): AsyncIterable<Leader | null> {
+    checkOptions(options, OBSERVE_OPTIONS);
     const { name } = this;
     const { platform, requests } = this.#context;
     const plan = {

@@ -1,10 +1,14 @@
 /** The grant of an election's leader, which can also publish a value and choose a successor. */
+
 import { failedHoldProgress, LIMITS, type OperationName } from "holdfast-protocol";
+import { CALL_OPTIONS, callOptions, checkOptions } from "../arguments.js";
 import { isCausedBy, messageOf } from "../base/thrown.js";
 import { textWithin, type Value } from "../protocol/text.js";
 import type { CallOptions } from "../types.js";
 import { HeldGrant, noop } from "./held.js";
 import type { Leadership } from "./lock-types.js";
+
+const HAND_OVER_OPTIONS = callOptions("to");
 
 export class HeldLeadership extends HeldGrant implements Leadership {
   protected override get releaseOp(): OperationName {
@@ -24,16 +28,18 @@ export class HeldLeadership extends HeldGrant implements Leadership {
     super.functionFailed(error);
   }
 
-  proclaim(value: Value, options?: CallOptions): Promise<void> {
+  async proclaim(value: Value, options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     const params = { key: this.key, value };
     return this.context.requestAs(this, "election.proclaim", params, options, noop);
   }
 
   async handOver(options: CallOptions & { readonly to?: string } = {}): Promise<void> {
-    const { to, ...callOptions } = options;
+    checkOptions(options, HAND_OVER_OPTIONS);
+    const { to, ...rest } = options;
     this.assertHeld();
     if (to === undefined) {
-      await this.release(callOptions);
+      await this.release(rest);
       return;
     }
     const params = { key: this.key, toKey: to };
@@ -41,11 +47,11 @@ export class HeldLeadership extends HeldGrant implements Leadership {
       this,
       "election.resign",
       params,
-      callOptions,
+      rest,
       ok => ok.released === true,
     );
     if (isReleased) this.markReleased();
-    else await this.confirm(callOptions);
+    else await this.confirm(rest);
   }
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { LIMITS, type OperationName } from "holdfast-protocol";
-import { checkText } from "../arguments.js";
+import { CALL_OPTIONS, checkOptions, checkText, unknownOption } from "../arguments.js";
 import { emptyScope } from "../base/scope.js";
 import { isCausedBy } from "../base/thrown.js";
 import { asIs, type ClientContext } from "../context.js";
@@ -236,6 +236,7 @@ export class HeldGrant implements Held, LeasedGrant, InterruptibleHold {
   }
 
   async confirm(options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     this.assertHeld();
     try {
       await this.context.request("lock.check", { key: this.key }, options, asIs);
@@ -252,6 +253,8 @@ export class HeldGrant implements Held, LeasedGrant, InterruptibleHold {
   }
 
   release(options?: CallOptions): Promise<Released> {
+    const unknown = unknownOption(options, CALL_OPTIONS);
+    if (unknown !== null) return Promise.reject(unknown);
     const call = this.#releaseCall;
     if (this.#release === null) {
       const error = this.context.refusal(options);

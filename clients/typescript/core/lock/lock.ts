@@ -1,6 +1,7 @@
 /** Implements the handle for a named lock. */
 
 import {
+  CALL_OPTIONS,
   callOptions,
   checkFunction,
   checkOptions,
@@ -62,6 +63,7 @@ export class LockImpl implements Lock {
   }
 
   async tryAcquire(options?: CallOptions): Promise<Held | null> {
+    checkOptions(options, CALL_OPTIONS);
     try {
       return await this.#flow.acquire(this.#baseParams, { ...options, waitMs: 0 });
     } catch (error) {
@@ -75,14 +77,14 @@ export class LockImpl implements Lock {
     return runWithLock(await this.#flow.acquire(this.#baseParams, options), fn);
   }
 
-  inspect(options?: CallOptions): Promise<LockInfo> {
-    if (this.names.length !== 1)
-      return Promise.reject(invalid("name", "a single name for inspect()"));
+  async inspect(options?: CallOptions): Promise<LockInfo> {
+    checkOptions(options, CALL_OPTIONS);
+    if (this.names.length !== 1) throw invalid("name", "a single name for inspect()");
     return this.#context.request("lock.inspect", { name: this.name }, options, parseLockInfo);
   }
 
   async askToYield(options: YieldOptions = {}): Promise<void> {
-    this.#context.log.ignoredOptions("askToYield", options, YIELD_OPTIONS);
+    checkOptions(options, YIELD_OPTIONS);
     const { graceMs, reason, to, ...rest } = options;
     if (reason !== undefined) checkText("reason", reason);
     if (to !== undefined) checkText("to", to);

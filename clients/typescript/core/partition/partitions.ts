@@ -1,5 +1,5 @@
 /** Implements the handle for a set of partitions. */
-import { checkOptions, checkText, invalid } from "../arguments.js";
+import { CALL_OPTIONS, checkOptions, checkText, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { type Key, textOf } from "../protocol/text.js";
 import { handlerOf } from "../session/handler.js";
@@ -59,7 +59,8 @@ export class PartitionsImpl implements Partitions {
     return partitionOf(key, this.count);
   }
 
-  inspect(options?: CallOptions): Promise<PartitionsInfo> {
+  async inspect(options?: CallOptions): Promise<PartitionsInfo> {
+    checkOptions(options, CALL_OPTIONS);
     return this.#context.request("partition.inspect", { name: this.name }, options, ok => ({
       ...(ok as unknown as PartitionsInfo),
       name: textOf(ok.name),

@@ -2,8 +2,10 @@
  * Encodes frames as msgpack, and validates and decodes received frames. Integers of 2^32 and above
  * are int64 on the wire and numbers in JavaScript. Undefined fields are omitted.
  */
+
 import { msgpackProblem, unpackMarked } from "holdfast-protocol";
 import { Packr } from "msgpackr/pack";
+import { isCondition } from "../arguments.js";
 import { wellFormed } from "./text.js";
 
 /** An invalid frame. The connection cannot be used any more. */
@@ -85,8 +87,9 @@ const MAX_PARAMETER_DEPTH = 60;
 
 /**
  * Prepares `params` for encoding. Wide integers become bigints, strings are made well-formed, and
- * undefined fields are removed. Nested values are copied, so the caller may modify them afterwards.
- * If no field changes, which is the usual case, `params` itself is returned.
+ * undefined fields are removed, except that an undefined condition is an error. Nested values are
+ * copied, so the caller may modify them afterwards. If no field changes, which is the usual case,
+ * `params` itself is returned.
  *
  * Throws {@link ParameterError} for values that msgpack would encode as an extension. A node
  * rejects extensions by closing the connection, which would affect all other calls on that
@@ -99,7 +102,7 @@ export function packable(params: Readonly<Record<string, unknown>>): object {
     const after = before === undefined ? undefined : packableValue(before, field, 1);
     if (after === before && after !== undefined) continue;
     copy ??= { ...params };
-    if (after === undefined) delete copy[field];
+    if (after === undefined) omit(copy, field);
     else copy[field] = after;
   }
   return copy ?? params;
@@ -143,7 +146,7 @@ function packableObject(value: object, field: string, depth: number): unknown {
   try {
     return Array.isArray(value)
       ? packableList(value, depth + 1)
-      : packableFields(value as Readonly<Record<string, unknown>>, depth + 1);
+      : packableFields(value as Readonly<Record<string, unknown>>, field, depth + 1);
   } catch (error) {
     throw error instanceof ParameterError ? error.within(field) : error;
   }
@@ -156,14 +159,26 @@ function packableList(list: readonly unknown[], depth: number): unknown[] {
   return copy;
 }
 
-function packableFields(fields: Readonly<Record<string, unknown>>, depth: number): object {
+function packableFields(
+  fields: Readonly<Record<string, unknown>>,
+  parent: string,
+  depth: number,
+): object {
   const copy: Record<string, unknown> = { ...fields };
   for (const field in fields) {
     const value = fields[field];
-    if (value === undefined) delete copy[field];
-    else copy[field] = packableValue(value, field, depth);
+    if (value !== undefined) copy[field] = packableValue(value, field, depth);
+    // A label may have any name.
+    else if (parent === "labels") delete copy[field];
+    else omit(copy, field);
   }
   return copy;
+}
+
+function omit(fields: Record<string, unknown>, field: string): void {
+  if (isCondition(field))
+    throw new ParameterError(field, "is undefined; give the condition a value, or omit it");
+  delete fields[field];
 }
 
 /** Returns the approximate encoded size of `value`. */

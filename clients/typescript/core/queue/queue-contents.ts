@@ -44,11 +44,9 @@ export class QueueContents {
   }
 
   async *items(options: ListingOptions = {}): AsyncGenerator<StoredItem, void, undefined> {
+    checkOptions(options, ITEMS_OPTIONS);
     const { state, group, tenant } = options;
     const { log } = this.#context;
-    // Released programs pass other options silently. Only a missed tenant exposes foreign items.
-    const tenants = Object.entries(options).filter(([name]) => /ten+ant/i.test(name));
-    log.ignoredOptions("items", Object.fromEntries(tenants), ITEMS_OPTIONS);
     if (tenant !== undefined) checkTenant(tenant);
     else if ("tenant" in options)
       log.once("items tenant", "items() ignores an undefined tenant, and lists all tenants' items");
@@ -58,10 +56,8 @@ export class QueueContents {
   }
 
   async requeue(which?: readonly number[] | "dead", options: ItemFilter = {}): Promise<number> {
-    // The other forms ignore unknown options, as they did in release 0.5.0.
-    if (which === "dead") checkOptions(options, REQUEUE_OPTIONS);
+    checkOptions(options, REQUEUE_OPTIONS);
     if (which !== undefined && which !== "dead") {
-      // Programs may pass a request's context as options, so a `tenant` beside ids is ignored.
       groupToChange(which, options);
       if (options.tenant !== undefined)
         this.#context.log.once(

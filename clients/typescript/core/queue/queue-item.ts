@@ -4,7 +4,7 @@
  */
 
 import { LIMITS, type OperationName } from "holdfast-protocol";
-import { callOptions, checkOptions, checkText } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, checkText } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { currentScope } from "../base/scope.js";
 import { sleep } from "../base/sleep.js";
@@ -248,6 +248,7 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, InterruptibleHold {
   }
 
   async extend(options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     const { queue: name, token } = this;
     const sent = this.#lease.readClocks();
     try {

@@ -37,7 +37,7 @@ export class QueuePushes<T> {
     given: readonly (PushOptions & { readonly value: T })[],
     options: PushAllOptions,
   ): Promise<readonly Pushed[]> {
-    this.#context.log.ignoredOptions("pushAll", options, PUSH_ALL_OPTIONS);
+    checkOptions(options, PUSH_ALL_OPTIONS);
     for (const item of given) checkOptions(item, PUSHED_ITEM);
     if (given.length === 0) return [];
     const items = given.map(item => this.#itemOf(item.value, item, options));

@@ -1,5 +1,5 @@
 /** Configures and lists the tenants of a work queue. */
-import { callOptions, checkOptions, invalid, type Options } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, invalid, type Options } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { pageOf } from "../protocol/parse.js";
 import { textOf } from "../protocol/text.js";
@@ -19,7 +19,6 @@ const LIMITS = ["maxClaimed", "maxItems", "rateLimit", "rateWindowMs"];
 const SETTINGS = new Set(["label", ...LIMITS, "returnDelaysTenant", "off"]);
 const CHANGES = new Set([...LIMITS, "paused", "clear", "reason", "by"]);
 const LIST_OPTIONS = callOptions("tenant", "after", "limit");
-const CALL_OPTIONS = callOptions();
 
 /** Throws `INVALID_PARAMETER` unless `tenant` is a tenant's name. */
 export function checkTenant(tenant: unknown): asserts tenant is string {

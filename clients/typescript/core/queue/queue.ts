@@ -1,6 +1,6 @@
 /** Work queues and sequences. */
 
-import { callOptions, checkOptions, checkText, invalid } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, checkText, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { declareExpectation } from "../expect.js";
 import { textOf } from "../protocol/text.js";
@@ -125,7 +125,8 @@ export class QueueImpl<T> implements ClientQueue<T> {
     return (await this.#claims.claim(this.#session, limit, waitMs, options)).items;
   }
 
-  inspect(options?: CallOptions): Promise<QueueInfo> {
+  async inspect(options?: CallOptions): Promise<QueueInfo> {
+    checkOptions(options, CALL_OPTIONS);
     const { name } = this;
     return this.#context.request("queue.inspect", { name }, options, ok => ({
       ...(ok as unknown as QueueInfo),
@@ -141,7 +142,8 @@ export class QueueImpl<T> implements ClientQueue<T> {
     return this.#contents.items(options);
   }
 
-  configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings> {
+  async configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings> {
+    checkOptions(options, CALL_OPTIONS);
     const params = { ...settings, name: this.name };
     return this.#context.request(
       "queue.configure",
@@ -212,17 +214,20 @@ export class SequenceImpl implements Sequence {
     return this.#context.requestAs(item, "sequence.next", params, options, ok => Number(ok.first));
   }
 
-  get(options?: CallOptions): Promise<number> {
+  async get(options?: CallOptions): Promise<number> {
+    checkOptions(options, CALL_OPTIONS);
     const { name } = this;
     return this.#context.request("sequence.get", { name }, options, ok => Number(ok.nextNumber));
   }
 
-  set(next: number, options?: CallOptions): Promise<void> {
+  async set(next: number, options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     const params = { name: this.name, nextNumber: next };
     return this.#context.request("sequence.set", params, options, () => undefined);
   }
 
-  drop(next: number, options?: CallOptions): Promise<void> {
+  async drop(next: number, options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     const params = { name: this.name, nextNumber: next };
     return this.#context.request("sequence.drop", params, options, () => undefined);
   }

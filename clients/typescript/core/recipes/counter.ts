@@ -2,7 +2,7 @@
  * A shared counter, stored in one key and updated with compare-and-swap. To allocate unique
  * numbers, use a sequence instead, which does not need to retry under contention.
  */
-import { invalid } from "../arguments.js";
+import { CALL_OPTIONS, checkOptions, invalid } from "../arguments.js";
 import { HoldfastError } from "../errors.js";
 import type { Entry } from "../kv/kv-types.js";
 import type { CallOptions, Client } from "../types.js";
@@ -50,9 +50,11 @@ export function counter(hf: Client, name: string): Counter {
 
   return {
     async get(options) {
+      checkOptions(options, CALL_OPTIONS);
       return numberIn(await hf.kv.get(name, options));
     },
     async add(delta = 1, options) {
+      checkOptions(options, CALL_OPTIONS);
       if (!isAddable(delta)) throw invalid("delta", "a finite number");
       const turn = await takeTurn(hf, name, options);
       try {

@@ -11,6 +11,7 @@
  * or died. The first client to notice the end of the round deletes the round's key. Members that
  * enter during a round wait for the next round.
  */
+import { checkOptions, SIGNAL_OPTION } from "../arguments.js";
 import { HoldfastError, LockLostError } from "../errors.js";
 import type { LiveMap } from "../kv/kv-types.js";
 import type { CallOptions, Client } from "../types.js";
@@ -86,6 +87,7 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
 
   const roundFor = (map: LiveMap, own: string, round: number): Round => ({
     async leave(options = {}) {
+      checkOptions(options, SIGNAL_OPTION);
       try {
         const haveLeft = map.until(() => membersBefore(map, round) === 0, options);
         await Promise.all([remove(own), haveLeft]);
@@ -98,6 +100,7 @@ export function doubleBarrier(hf: Client, name: string, count: number): DoubleBa
 
   return {
     async enter(options = {}) {
+      checkOptions(options, SIGNAL_OPTION);
       const member = `${MEMBERS}${await hf.sequence(name).next(options)}`;
       const own = `${name}/${member}`;
       let map: LiveMap | null = null;

@@ -1,4 +1,5 @@
 /** A latch opens after `count` participants have counted down. Each participant writes one key. */
+import { CALL_OPTIONS, checkOptions, SIGNAL_OPTION } from "../arguments.js";
 import type { CallOptions, Client } from "../types.js";
 
 export interface Latch {
@@ -16,10 +17,12 @@ export interface Latch {
 export function latch(hf: Client, name: string, count: number): Latch {
   return {
     async countDown(by, options) {
+      checkOptions(options, CALL_OPTIONS);
       if (by === undefined) await hf.kv.append(name, "", options);
       else await hf.kv.put(`${name}/${by}`, "", options);
     },
     async wait(options = {}) {
+      checkOptions(options, SIGNAL_OPTION);
       const counted = await hf.kv.live({ ...options, prefix: `${name}/` });
       try {
         await counted.until(({ size }) => size >= count);
@@ -28,6 +31,7 @@ export function latch(hf: Client, name: string, count: number): Latch {
       }
     },
     async reset(options) {
+      checkOptions(options, CALL_OPTIONS);
       await hf.call("kv.delete", { prefix: `${name}/` }, options);
     },
   };
