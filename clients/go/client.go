@@ -214,7 +214,7 @@ func (c *Client) stopWork() (overrun error) {
 	margin := closeWithin
 	for f := range c.functions {
 		f.told()
-		margin = max(margin, f.stopWithin())
+		margin = max(margin, f.hold.stopWithin())
 	}
 	if !c.waitUntil(c.closed, margin, func() bool { return len(c.functions) == 0 }) {
 		overrun = fmt.Errorf("holdfast: a function was still running %v after Close cancelled its "+

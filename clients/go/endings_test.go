@@ -248,11 +248,11 @@ func TestLeaseHandleReportsEachLoss(t *testing.T) {
 	}
 }
 
-func TestStuckPartitionIsReleasedAndFailsItsWorker(t *testing.T) {
+func TestStuckPartitionFailsItsWorker(t *testing.T) {
 	withWork(t, "partition", script{}, func(w *work) {
 		w.breakGrant()
 		pass(workMargin + stuckTTLs*workTTL - moment)
-		w.want(outcome{"lock.release", errContinues})
+		w.want(outcome{"", errContinues})
 		pass(moment)
 		w.wantResult(ErrStuck)
 	})
@@ -538,7 +538,7 @@ func TestHandlerThatOutlastsTheDrainTimeIsGivenBack(t *testing.T) {
 	}
 }
 
-func TestPartitionIsReleasedAfterItsGrace(t *testing.T) {
+func TestPartitionIsKeptAfterItsGrace(t *testing.T) {
 	for name, handOver := range map[string]func(*work){
 		"stopped": func(w *work) { w.stop() },
 		"moved": func(w *work) {
@@ -552,9 +552,16 @@ func TestPartitionIsReleasedAfterItsGrace(t *testing.T) {
 				pass(drainTime - moment)
 				w.wantTold(done)
 				wantEqual(w.t, "the partition's error", w.held.Err(), nil)
-				w.sent()
+				wantEqual(w.t, "the number of early reports", w.logged("a function is stuck"), 0)
 				pass(moment)
-				wantLoss(w.t, w.held.Err(), Expired)
+				wantEqual(w.t, "the number of reports", w.logged("a function is stuck"), 1)
+				pass(10 * workTTL)
+				w.wantResult(ErrStuck)
+				wantEqual(w.t, "the error of the stuck partition", w.held.Err(), nil)
+				wantEqual(w.t, "the early releases", w.count("lock.release")+w.count("lease.revoke"), 0)
+				w.finish(nil)
+				pass(moment)
+				wantEqual(w.t, "the number of revocations", w.count("lease.revoke"), 1)
 				wantEqual(w.t, "the number of releases", w.count("lock.release"), 1)
 			}, Grace(drainTime))
 		})

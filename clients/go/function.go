@@ -40,9 +40,9 @@ func (h *hold) perform(f func() error, onStuck func()) error {
 	return f()
 }
 
-// stopWithin returns how long the function has to return once it has been told to stop.
-func (f *function) stopWithin() time.Duration {
-	return max(f.hold.lease.session.margin, closeWithin)
+// stopWithin returns how long the function of h has to return once it has been told to stop.
+func (h *hold) stopWithin() time.Duration {
+	return max(h.lease.session.margin, closeWithin)
 }
 
 // told is called for each order to stop. f may be nil, or may have returned.
@@ -51,7 +51,7 @@ func (f *function) told() {
 		return
 	}
 	c := f.hold.c
-	f.timer = time.AfterFunc(f.stopWithin(), func() {
+	f.timer = time.AfterFunc(f.hold.stopWithin(), func() {
 		f.onStuck()
 		c.mu.Lock()
 		defer c.mu.Unlock()

@@ -83,13 +83,13 @@ func (w *partitionWorker) callHandler(tenure context.Context, p *Partition) erro
 		case <-moved:
 			p.checkDeadline()
 			tell(ErrHandOver)
-			moved, graceEnd = nil, time.After(w.grace)
+			// The report follows the handler's stop time, which is the last part of the grace period.
+			moved, graceEnd = nil, time.After(w.grace-p.stopWithin())
 		case <-recovered:
 			p.failures.recovered()
 		case <-graceEnd:
-			p.endGrace()
+			p.c.locked(p.c.closed, func() { p.function.told() })
 		case <-stuck:
-			p.discard()
 			w.update(func() { w.stuck[p.Index] = true })
 			patienceEnd = time.After(stuckTTLs * p.lease.ttl)
 		case <-patienceEnd:
@@ -101,16 +101,5 @@ func (w *partitionWorker) callHandler(tenure context.Context, p *Partition) erro
 			}
 			return err
 		}
-	}
-}
-
-// endGrace releases the lock. A lock that is already lost keeps the margin of that loss instead.
-func (p *Partition) endGrace() {
-	p.c.mu.Lock()
-	defer p.c.mu.Unlock()
-	if p.loss.Load() == nil {
-		const why = "the grace period of its hand-over has ended"
-		p.lose(LostError{Reason: Expired, explanation: why})
-		p.giveBack()
 	}
 }

@@ -20,8 +20,8 @@ const partitionWarningInterval = 10 * time.Second
 // shows the last error.
 //
 // The [context.Cause] of the handler's context is [ErrHandOver] if the partition moves or the
-// worker stops. The partition then stays held until handle has returned, but for at most the
-// [Grace] period. After a loss, the cause is a [*LostError].
+// worker stops. The partition then stays held until handle has returned or the client is closed.
+// After the [Grace] period, handle is reported as stuck. After a loss, the cause is a [*LostError].
 //
 // Work continues through outages of any length. When ctx is done, Work hands over all partitions
 // and returns nil. It returns an error if the cluster rejects the worker permanently, for example
@@ -219,8 +219,8 @@ func (w *partitionWorker) stuckError() error {
 	if len(w.stuck) == 0 {
 		return nil
 	}
-	return stuckError(fmt.Sprintf("holdfast: handlers of %s are stuck, although their "+
-		"partitions are no longer held (partitions %v); restart the process",
+	return stuckError(fmt.Sprintf("holdfast: handlers of %s are stuck, although they "+
+		"were told to stop (partitions %v); restart the process",
 		w.set.name, slices.Sorted(maps.Keys(w.stuck))))
 }
 

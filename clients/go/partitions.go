@@ -37,7 +37,7 @@ func (c *Client) Partitions(name string, count int, options ...PartitionsOption)
 //
 // Context and Err describe the lock, which is still held during a hand-over. Use that context to
 // save the progress. To learn when to stop, consult the handler's own context instead: a loop that
-// checks only Err delays each hand-over by the whole [Grace] period.
+// checks only Err never hands the partition over, and is reported as stuck.
 type Partition struct {
 	*Held
 	// Index is between 0 and Count - 1.

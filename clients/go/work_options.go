@@ -41,9 +41,9 @@ func Drain(d time.Duration) WorkOption {
 	return named("Drain", func(w *worker) { w.drain = d })
 }
 
-// Grace sets how long the handler of a partition may continue during a hand-over. The partition is
-// then released even if the handler is still running. The default is 30 seconds. For a queue or a
-// schedule, use [Drain] instead.
+// Grace sets how long the handler of a partition may continue during a hand-over before it is
+// reported as stuck. The partition stays locked until the handler returns or the client is closed.
+// The default is 30 seconds. For a queue or a schedule, use [Drain] instead.
 func Grace(d time.Duration) WorkOption {
 	return named("Grace", func(w *worker) { w.grace = d })
 }

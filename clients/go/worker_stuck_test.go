@@ -41,7 +41,11 @@ func TestFunctionIsReportedOnceAStopTimeAfterAnyOrder(t *testing.T) {
 			n.stop()
 		}},
 		"a hand-over": {other + time.Second, 1, func(n *virtualNode) {
-			n.own(hanging[*Partition](n.hang), Grace(time.Second))
+			n.own(hanging[*Partition](n.hang), Grace(other+time.Second))
+			n.stop()
+		}},
+		"a hand-over without a grace period": {other, 1, func(n *virtualNode) {
+			n.own(hanging[*Partition](n.hang), Grace(0))
 			n.stop()
 		}},
 		"a closed partition": {other, 1, func(n *virtualNode) {

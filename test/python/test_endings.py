@@ -114,7 +114,7 @@ def test_work_that_fails(work, form, expected):
     work.start(form)
     work.finish(KeyError())
     assert outcome(work) == (expected[0], CONTINUES)
-    assert (work.held.lost, work.told) == (form != "block", [])
+    assert (work.held.lost, work.told) == (True, [])
     assert len(work.errors) == work.is_one_of("partition, item, run")
     if form == "partition":
         work.time.advance(1 + MOMENT)
@@ -289,11 +289,11 @@ def test_only_a_thread_that_never_looked_has_finished_after_a_loss(
     assert (finished in sent, given_back in sent) == (work.is_threaded, not work.is_threaded)
 
 
-def test_a_stuck_partition_is_released_and_fails_its_worker(work):
+def test_a_stuck_partition_fails_its_worker(work):
     work.start("partition")
     break_grant(work)
     work.time.advance(MARGIN + 2 * TTL - MOMENT)
-    assert outcome(work) == ("lock.release", CONTINUES)
+    assert outcome(work) == ("", CONTINUES)
     work.time.advance(2 * MOMENT)
     assert work.result == Stuck
 
@@ -534,15 +534,31 @@ def stop_worker(work):
 
 
 @pytest.mark.parametrize("hand_over", [move_partition, stop_worker])
-def test_a_partition_is_released_after_its_grace(work, hand_over):
+def test_a_partition_is_kept_after_its_grace(work, hand_over):
     work.start("partition", grace=DRAIN)
     hand_over(work)
     work.time.advance(DRAIN - 3 * MOMENT)
     assert_told(work, "revoked")
-    assert (work.held.is_held, work.node.of("lock.release")) == (True, [])
+    assert work.errors == []
     work.time.advance(4 * MOMENT)
-    assert (work.held.is_held, len(work.node.of("lock.release"))) == (False, 1)
-    assert work.cancellations == (0 if work.is_threaded else 2)
+    assert [type(error) for error in work.errors] == [Stuck]
+    work.time.advance(3 * TTL)
+    assert (work.result, work.held.is_held) == (Stuck, True)
+    assert work.node.of("lock.release") + work.node.of("lease.revoke") == []
+    assert work.cancellations == (0 if work.is_threaded else 1)
+    work.finish()
+    assert (len(work.node.of("lock.release")), len(work.node.of("lease.revoke"))) == (1, 1)
+
+
+def test_a_stuck_partition_that_is_lost_and_then_returns_does_not_fail_its_worker(work):
+    work.start("partition", grace=DRAIN)
+    move_partition(work)
+    work.time.advance(DRAIN + MOMENT)
+    break_grant(work)
+    work.time.advance(MARGIN + MOMENT)
+    work.finish()
+    work.time.advance(3 * TTL)
+    assert work.result == CONTINUES
 
 
 @only_threads

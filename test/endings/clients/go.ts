@@ -58,7 +58,7 @@ export const ENDINGS: ClientEndings = {
     leader: FUNCTION,
     partition: {
       ...EVERY_KIND,
-      drain: [...EVERY_KIND.drain, ending("PartitionIsReleasedAfterItsGrace")],
+      drain: [...EVERY_KIND.drain, ending("PartitionIsKeptAfterItsGrace")],
     },
     item: HANDLER,
     run: { ...HANDLER, "time limit": [ending("RunThatReachesMaxRunStaysClaimedAndFails")] },

@@ -69,7 +69,7 @@ export const ENDINGS: ClientEndings = {
     leader: FUNCTION,
     partition: {
       ...EVERY_KIND,
-      drain: [STOPPED, ending("a_partition_is_released_after_its_grace")],
+      drain: [STOPPED, ending("a_partition_is_kept_after_its_grace")],
     },
     item: HANDLER,
     run: {

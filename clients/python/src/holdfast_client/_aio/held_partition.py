@@ -105,17 +105,13 @@ class Partition(Held):
             self._attempt.cancel()  # The release has removed the listeners.
 
     def begin_hand_over(self, grace: float) -> None:
-        """Tells the function to stop, and releases the lock after `grace` seconds at the latest."""
+        """Tells the function to stop, and reports it as stuck if it outlasts `grace` seconds."""
         if not self.lost and self._attempt is not None and grace < FOREVER:
-            self._grace = self._context.loop.call_later(grace, self._end_grace)
+            within = max(grace, self.stop_within)
+            self._grace = self._context.loop.call_later(
+                within, self._check_outlived, context=self._variables.copy()
+            )
         self.stop(LockLost(f"{self.name} is being handed over; stop the work", reason="revoked"))
-
-    def _end_grace(self) -> None:
-        if self.is_released:  # The function has released the lock itself.
-            self._expect_stop(self._check_outlived)
-        cause = "the grace period of its hand-over has ended"
-        self.lose(LockLost(f"{self.name} is no longer held: {cause}; stop the work"))
-        self.abandon()
 
     def _cancel_grace(self) -> None:
         if self._grace is not None:

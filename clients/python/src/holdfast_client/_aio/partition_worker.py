@@ -29,6 +29,11 @@ def _shares(event: Fields) -> list[Fields]:
     return [event] if event["event"] == "share" else []
 
 
+async def _close_after(tenures: list[asyncio.Task[None]], session: Session) -> None:
+    await asyncio.wait(tenures)
+    await session.close()
+
+
 class PartitionWorker:
     def __init__(
         self,
@@ -166,7 +171,11 @@ class PartitionWorker:
                 await self._change.wait()
         finally:
             session.on_lost, session.on_forsaken = lambda _error: None, lambda: None
-            await session.close()
+            if self._held and not self._context.is_closing:
+                # Revoking the lease now would pass on the partitions whose functions still run.
+                self._context.spawn(_close_after(list(self._tenures.values()), session))
+            else:
+                await session.close()
 
     def _is_assigned(self, index: int) -> bool:
         return index in self._share and self._following is not None and not self._context.is_closing
@@ -219,7 +228,8 @@ class PartitionWorker:
         return None
 
     def _on_outlived(self, held: Partition, patience: float) -> None:
-        held.abandon()
+        if held.index in self._stuck:  # The lock was lost after the grace period.
+            return
         self._stuck[held.index] = self._context.loop.call_later(
             patience, lambda: self._stop(self._stuck_error())
         )
@@ -227,7 +237,7 @@ class PartitionWorker:
 
     def _stuck_error(self) -> Stuck:
         return Stuck(
-            f"functions of {self._name} are stuck, although their partitions are no longer held "
+            f"functions of {self._name} are stuck, although they were told to stop "
             f"(partitions {', '.join(map(str, sorted(self._stuck)))}); restart the process"
         )
 

@@ -56,7 +56,8 @@ class Partitions(HidesInternals):
 
         `handle` should run until its task is cancelled. If `handle` returns or raises earlier, the
         worker keeps the partition and calls `handle` again after a pause of 1 to 30 seconds. In a
-        hand-over, the partition stays held until `handle` has returned, but for at most `grace`.
+        hand-over, the partition stays held until `handle` has returned or the client is closed.
+        After `grace`, `handle` is reported as stuck.
         `ttl` is how long a crashed worker keeps its partitions, by default the client's TTL.
 
         The worker continues through outages of any length. It hands over its partitions when
