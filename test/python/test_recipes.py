@@ -35,6 +35,20 @@ def test_a_barrier_opens_explicitly_or_with_its_session(holdfast):
     barrier.wait(30)
 
 
+def test_only_one_session_at_a_time_closes_a_barrier(holdfast):
+    barrier = holdfast.barrier("gate")
+    with holdfast.session() as first:
+        barrier.close(session=first)
+        barrier.close(session=first)
+        with holdfast.session() as second, pytest.raises(HoldfastError) as raised:
+            barrier.close(session=second)
+        assert raised.value.code == "CONDITION_FAILED"
+        assert "already closed by another session" in raised.value.message
+        assert holdfast.kv.get("gate") is not None
+    with holdfast.session() as third:
+        barrier.close(session=third)
+
+
 def test_a_barrier_waits_idly_if_it_was_closed_before_the_history_begins(holdfast, monkeypatch):
     barrier = holdfast.barrier("old")
     barrier.close()

@@ -84,21 +84,35 @@ class Barrier(_Recipe):
     ) -> None:
         """Closes the barrier.
 
-        With `session`, the barrier reopens when that session closes or expires. A barrier that was
-        also closed without a session stays closed.
+        With `session`, the barrier reopens when that session closes or expires. The call fails
+        with ``CONDITION_FAILED`` if another session has closed the barrier. A barrier that is also
+        closed without a session stays closed until `open` is called.
         """
         if session is None:
             await self._kv.put(self.name, "closed", timeout=timeout)
             return
+        # The lease cannot identify the session, which may have replaced it since an earlier call.
+        value = f"closed by session {session._id}"
         while True:
             entry = await self._kv.get(self.name, timeout=timeout)
             if entry is not None and entry.lease is None:
                 return
+            # A key has one lease. Taking it over could open the barrier while its closer works.
+            if entry is not None and entry.value != value:
+                raise self._closed_by_another(entry)
             write = self._kv.put(
-                self.name, "closed", if_revision=_unchanged(entry), session=session, timeout=timeout
+                self.name, value, if_revision=_unchanged(entry), session=session, timeout=timeout
             )
             if await _applied(write):
                 return
+
+    def _closed_by_another(self, entry: Entry) -> HoldfastError:
+        message = (
+            f"barrier {self.name} is already closed by another session (lease {entry.lease}); wait "
+            "until it opens, or use a shared lock if several processes must keep others waiting"
+        )
+        details = {"key": self.name, "lease": entry.lease}
+        return HoldfastError(message, code="CONDITION_FAILED", details=details)
 
     async def open(self, timeout: Duration | None = None) -> None:
         await self._kv.delete(self.name, timeout=timeout)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import os
 from collections.abc import Mapping
 from functools import partial
 from typing import Any, Callable, TypeVar
@@ -50,6 +51,8 @@ class Session(HidesInternals):
         if not 0 <= self.margin <= ttl / 2:
             raise invalid("margin", "from 0 to half of ttl")
         self.renews = renews
+        #: Unlike the ID of a lease, this ID stays the same if the lease is replaced.
+        self._id = os.urandom(8).hex()
         self.loss: LockLost | None = None
         self.is_closed = False
         #: Finishes a `close` that one of the session's own functions has called.

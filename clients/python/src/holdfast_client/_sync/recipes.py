@@ -18,8 +18,9 @@ class Barrier(Bridge[recipes.Barrier]):
     def close(self, *, session: Session | None = None, timeout: Duration | None = None) -> None:
         """Closes the barrier.
 
-        With `session`, the barrier reopens when that session closes or expires. A barrier that was
-        also closed without a session stays closed.
+        With `session`, the barrier reopens when that session closes or expires. The call fails
+        with ``CONDITION_FAILED`` if another session has closed the barrier. A barrier that is also
+        closed without a session stays closed until `open` is called.
         """
         inner = None if session is None else session.own()
         self._run(lambda barrier: barrier.close(session=inner, timeout=timeout))
