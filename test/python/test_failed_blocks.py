@@ -15,7 +15,6 @@ from holdfast_client import LockLost, aio, connect
 from holdfast_client._aio import tenancy
 
 CHECKS = {"check", "is_held", "remaining"}
-WARNING = "`lost` stays false"
 
 
 @pytest.fixture(autouse=True)
@@ -23,10 +22,10 @@ def node(monkeypatch):
     return GrantingNode(monkeypatch)
 
 
-def stop_signals(held, *, reads_lost=True):
+def stop_signals(held):
     """Returns the members that tell the caller to stop."""
     signals = {"is_held": not held.is_held, "remaining": held.remaining == 0}
-    signals["lost"] = reads_lost and held.lost
+    signals["lost"] = held.lost
     try:
         held.check()
     except LockLost:
@@ -66,23 +65,21 @@ both_apis = pytest.mark.parametrize("block", [threaded_block, asyncio_block])
 
 
 @both_apis
-def test_a_helper_that_reads_lost_after_a_failed_block_causes_one_warning(block, caplog):
-    held = block(lambda: 1 / 0)
-    assert (in_another_thread(stop_signals, held, reads_lost=False), caplog.text) == (CHECKS, "")
-    assert [in_another_thread(stop_signals, held) for _ in range(2)] == [CHECKS, CHECKS]
-    assert caplog.text.count(WARNING) == 1
+def test_without_abort_on_failure_lost_stays_false_after_a_failed_block(block, caplog):
+    held = block(lambda: 1 / 0, abort_on_failure=False)
+    assert (in_another_thread(stop_signals, held), caplog.text) == (CHECKS, "")
 
 
 @both_apis
-def test_abort_on_failure_sets_lost_for_the_helpers_of_a_failed_block(block, caplog):
-    held = block(lambda: 1 / 0, abort_on_failure=True)
+def test_a_failed_block_sets_lost_for_its_helpers(block, caplog):
+    held = block(lambda: 1 / 0)
     assert in_another_thread(stop_signals, held) == {*CHECKS, "lost"}
     assert (held.loss, caplog.text) == (None, "")
 
 
 @both_apis
 @pytest.mark.parametrize("aborts", [False, True])
-def test_a_block_that_returns_neither_sets_lost_nor_warns(block, aborts, caplog):
+def test_a_block_that_returns_does_not_set_lost(block, aborts, caplog):
     held = block(lambda: None, abort_on_failure=aborts)
     assert (in_another_thread(stop_signals, held), caplog.text) == (CHECKS, "")
 
@@ -138,7 +135,7 @@ EXECUTORS = [asyncio.to_thread, in_executor, in_anyio]
     [(call, False) for call in EXECUTORS]
     + [(call, True) for call in [*EXECUTORS, aio.run_blocking, in_subtask]],
 )
-def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, monkeypatch, caplog):
+def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, monkeypatch):
     sets_lost = aborts or call is not in_anyio
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", PATIENCE if aborts else 0.01)
 
@@ -149,17 +146,17 @@ def test_a_cancelled_block_tells_its_thread_to_stop(node, call, aborts, monkeypa
         assert node.of("lock.release") == []
         assert await probe.read() == ({*CHECKS, "lost"} if sets_lost else CHECKS)
         await soon(lambda: node.of("lock.release"))
-        assert (probe.held.loss, WARNING in caplog.text) == (None, not sets_lost)
+        assert probe.held.loss is None
 
     asyncio.run(main())
 
 
 @pytest.mark.parametrize("call", EXECUTORS)
-def test_by_default_a_thread_has_a_margin_to_finish_after_a_cancellation(node, call, monkeypatch):
+def test_without_abort_on_failure_a_thread_has_a_margin_to_finish(node, call, monkeypatch):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", PATIENCE)
 
     async def main():
-        hf, probe = aio.connect(ENDPOINT), Probe()
+        hf, probe = aio.connect(ENDPOINT, abort_on_failure=False), Probe()
         await cancel(hf, hold(hf, lambda held: call(probe, held)), probe)
         assert (in_another_thread(stop_signals, probe.held), node.of("lock.release")) == (set(), [])
         assert await probe.read() == set()
@@ -172,7 +169,7 @@ def test_the_margin_of_a_cancelled_block_is_measured_on_the_clients_clock(monkey
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 1_000)
 
     async def main():
-        hf, probe, states = aio.connect(ENDPOINT), Probe(), []
+        hf, probe, states = aio.connect(ENDPOINT, abort_on_failure=False), Probe(), []
         await cancel(hf, hold(hf, lambda held: asyncio.to_thread(probe, held)), probe)
         context = probe.held._context
         cancelled_at = context.now()
@@ -186,11 +183,11 @@ def test_the_margin_of_a_cancelled_block_is_measured_on_the_clients_clock(monkey
     asyncio.run(main())
 
 
-def test_by_default_the_function_of_run_blocking_finishes_despite_a_cancellation(monkeypatch):
+def test_without_abort_on_failure_the_function_of_run_blocking_finishes(monkeypatch):
     monkeypatch.setattr(tenancy.Tenancy, "stop_within", 0)
 
     async def main():
-        hf, probe = aio.connect(ENDPOINT), Probe()
+        hf, probe = aio.connect(ENDPOINT, abort_on_failure=False), Probe()
         await cancel(hf, hold(hf, lambda held: aio.run_blocking(probe, held)), probe)
         assert await probe.read() == set()
 
@@ -218,7 +215,7 @@ def test_a_cancelled_block_does_not_set_lost_for_a_watchdog(call, aborts, monkey
 
 def test_the_thread_of_a_cancelled_subtask_may_finish_under_the_block():
     async def main():
-        hf, probe = aio.connect(ENDPOINT, abort_on_failure=True), Probe()
+        hf, probe = aio.connect(ENDPOINT), Probe()
         async with hf.lock("x") as held:
             await cancel(hf, aio.run_blocking(probe, held), probe)
             assert await probe.read() == set()
@@ -228,7 +225,7 @@ def test_the_thread_of_a_cancelled_subtask_may_finish_under_the_block():
 
 def test_the_cleanup_of_a_cancelled_block_still_holds_the_lock():
     async def main():
-        hf, probe, cleanup = aio.connect(ENDPOINT, abort_on_failure=True), Probe(), Probe()
+        hf, probe, cleanup = aio.connect(ENDPOINT), Probe(), Probe()
 
         async def body(held):
             try:
@@ -249,8 +246,8 @@ def lead(hf, body):
 @pytest.mark.parametrize(
     ("form", "call", "expected"),
     [
-        (hold, asyncio.to_thread, ["was cancelled", "`check()`", "abort_on_failure"]),
-        (hold, aio.run_blocking, ["was cancelled", "`check()`", "abort_on_failure"]),
+        (hold, asyncio.to_thread, ["was told to stop"]),
+        (hold, aio.run_blocking, ["was cancelled", "`check()`"]),
         (lead, asyncio.to_thread, ["was told to stop"]),
         (lead, aio.run_blocking, ["was cancelled"]),
     ],
@@ -267,7 +264,7 @@ def test_the_report_of_a_stuck_thread_gives_only_advice_that_works(
         await probe.read()
 
     asyncio.run(main())
-    phrases = ["was told to stop", "was cancelled", "`check()`", "abort_on_failure"]
+    phrases = ["was told to stop", "was cancelled", "`check()`"]
     assert [one for one in phrases if one in caplog.text] == expected
 
 

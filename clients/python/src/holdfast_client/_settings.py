@@ -62,7 +62,7 @@ class Settings:
     #: The URLs that the client uses whenever it can.
     preferred: Sequence[str] = ()
     finishes_on_close: bool = False
-    aborts_on_failure: bool = False
+    aborts_on_failure: bool = True
     hook: Hook | None = None
     discovered: Memory = field(default_factory=Memory)
     #: The context of the call to `connect`, in which a token or password function runs.
@@ -129,7 +129,7 @@ def settings_from(
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
     finish_on_close: bool = False,
-    abort_on_failure: bool = False,
+    abort_on_failure: bool = True,
     intercept: Interceptor | None = None,
 ) -> Settings:
     told = endpoints or os.environ.get("HOLDFAST_ENDPOINTS")

@@ -57,7 +57,7 @@ def connect(
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
-    abort_on_failure: bool = False,
+    abort_on_failure: bool = True,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
     intercept: Interceptor | None = None,
@@ -81,10 +81,9 @@ def connect(
     that may receive the credentials. With True, credentials go only to the hosts of `endpoints`,
     and to hosts that a :class:`Tls` verifies with a private CA or a server name.
 
-    With `abort_on_failure`, a lock's `lost` becomes true for other threads and tasks when its block
-    raises an exception. By default, they must use `check` or `is_held` to stop with the block.
-    With the option, a cancelled block also tells its threads to stop immediately, including the
-    thread of :func:`run_blocking`.
+    If a lock's block raises an exception or is cancelled, `lost` becomes true for its other threads
+    and tasks before the lock is released. With ``abort_on_failure=False``, `lost` stays false after
+    an exception, and a cancellation lets the thread of :func:`run_blocking` finish.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.

@@ -12,7 +12,6 @@ from typing import Any
 from ..errors import LockLost
 from .blocking import is_in_cancelled_call
 from .cancellations import TASKS_COUNT, Cancellations, interrupts_a_cancellation
-from .context import log
 from .executor_calls import ExecutorCalls
 from .tenancy import Tenancy
 
@@ -33,7 +32,6 @@ class Scope:
         self.is_outlived = False
         #: When the threads that have outlived the block must stop, on the client's clock.
         self._stops_threads_at = math.inf
-        self._has_logged_stop = False
         self._observed: Cancellations | None = None
         if self._task is None:
             return
@@ -83,7 +81,7 @@ class Scope:
     def _time_to_finish(self) -> float:
         """Returns the seconds until the threads of a lock's cancelled block are told to stop.
 
-        Programs rely both on a short function finishing, and on an endless loop being stopped.
+        Without `abort_on_failure`, a short function may finish, but an endless loop must stop.
         """
         tenancy = self._tenancy
         if tenancy._block is not self or tenancy._context.settings.aborts_on_failure:
@@ -93,34 +91,12 @@ class Scope:
     @property
     def is_overdue(self) -> bool:
         """Whether the threads that have outlived the block have used up their time to finish."""
-        if self._tenancy._context.now() < self._stops_threads_at:
-            return False
-        # The reader logs the order, because a thread that never checks its grant is not stopped.
-        self._log_stop()
-        return True
-
-    def _log_stop(self) -> None:
-        tenancy = self._tenancy
-        is_expected = tenancy._context.settings.aborts_on_failure
-        if is_expected or self._has_logged_stop or tenancy.runs_in is None:
-            return
-        self._has_logged_stop = True
-        log.warning(
-            "the block for %r was cancelled, and its thread has not finished within %g s, so the "
-            "thread is now told to stop; use aio.run_blocking for work that must finish",
-            tenancy,
-            tenancy.stop_within,
-        )
-
-    def is_outlived_by_caller(self) -> bool:
-        """Whether the lock is kept for the calling thread, for which `lost` will become true."""
-        return self.is_outlived and self._calls.is_in_abandoned_call()
+        return self._tenancy._context.now() >= self._stops_threads_at
 
     def is_delayed_by_caller(self) -> bool:
         """Whether the block is cancelled, and the calling thread must stop for that reason."""
         if self.is_outlived:
             return self.is_overdue and self._calls.is_in_abandoned_call()
-        # By default, `run_blocking` defers the cancellation, and programs rely on that to finish.
         if not self._tenancy._context.settings.aborts_on_failure:
             return False
         if (task := self._task) is None or not is_in_cancelled_call():

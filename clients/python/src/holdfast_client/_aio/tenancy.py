@@ -39,8 +39,6 @@ class AsyncBlock(Protocol):
 
     def is_delayed_by_caller(self) -> bool: ...
 
-    def is_outlived_by_caller(self) -> bool: ...
-
 
 class Tenancy(HidesInternals):
     """A lock or item that this process holds for as long as its lease is known to be valid."""
@@ -60,8 +58,6 @@ class Tenancy(HidesInternals):
     #: stop, and may use `lost` to tell its own error from a loss.
     #: The reference is weak, because asyncio logs an unread exception when its task is freed.
     _failed_in: weakref.ref[object] | None = None
-    #: True if a `with` block has failed without setting `lost` for its helpers.
-    _has_failed_silently = False
     #: The `async with` block that is running under this hold, or that a thread has outlived.
     _block: AsyncBlock | None = None
     #: True once the client or the session is waiting for the function in `close`.
@@ -134,31 +130,20 @@ class Tenancy(HidesInternals):
 
     @property
     def lost(self) -> bool:
-        """True if the lock or item is lost, or if the leader or worker function for it has failed.
+        """True if the lock or item is lost, or if the block or function under it has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
         """
         block = self._block
-        if self._must_stop or (block is not None and block.is_delayed_by_caller()):
-            return True
-        if block is not None and block.is_outlived_by_caller():
-            return False
-        if self._has_failed_silently and not self._has_caller_failed():
-            self._context.warn_once(
-                "abort_on_failure",
-                f"the block for {self!r} has failed, but `lost` stays false, so a task or thread "
-                "that relies on it may overlap with the next holder; call `check()` in its loops "
-                "or connect with abort_on_failure=True, and use `on_lost` to detect only a loss",
-            )
-        return False
+        return self._must_stop or (block is not None and block.is_delayed_by_caller())
 
     def _has_caller_failed(self) -> bool:
         return self._failed_in is not None and self._failed_in() is _caller()
 
     @property
     def _must_stop(self) -> bool:
-        """Like `lost`, but ignores a cancelled block and never warns."""
+        """Like `lost`, but ignores a cancelled block."""
         is_aborted = self._aborted is not None and not self._has_caller_failed()
         return is_aborted or self._is_interrupted
 
@@ -232,8 +217,6 @@ class Tenancy(HidesInternals):
         self._failed_in = weakref.ref(_caller())
         if self._context.settings.aborts_on_failure:
             self._abort()
-        else:
-            self._has_failed_silently = True
 
     def _abort(self, cause: str = "has failed") -> None:
         """Tells the threads and tasks that the function has left behind to stop.
@@ -300,10 +283,6 @@ class Tenancy(HidesInternals):
             return f"although it was told to stop, and {effect}; {advice}"
         if self._block is not None:
             advice = f"call `check()` in its loops, and {advice}"
-        if self._has_failed_silently:
-            advice += "; `lost` is true in all of its threads only with abort_on_failure=True"
-        elif self._block is not None and not self._context.settings.aborts_on_failure:
-            advice += "; a cancellation stops `run_blocking` only with abort_on_failure=True"
         return f"although it was cancelled, and {effect}; {advice}"
 
     def reach_deadline(self) -> None:

@@ -46,7 +46,7 @@ def connect(
     owner: str | None = None,
     labels: Mapping[str, str] | None = None,
     close_on_signal: bool = False,
-    abort_on_failure: bool = False,
+    abort_on_failure: bool = True,
     finish_on_close: bool = False,
     discover: Union[bool, str, Sequence[str], None] = None,
     preferred_endpoints: Union[str, Sequence[str], None] = None,
@@ -76,8 +76,8 @@ def connect(
     while the client closes, and has never checked `lost`. Set it unless a handler returns early for
     another reason, such as the program's own shutdown flag. By default, such work is repeated.
 
-    With `abort_on_failure`, a lock's `lost` becomes true for other threads and tasks when its block
-    raises an exception. By default, they must use `check` or `is_held` to stop with the block.
+    If a lock's block raises an exception, `lost` becomes true for its other threads before the lock
+    is released. With ``abort_on_failure=False``, `lost` stays false.
 
     With `close_on_signal`, SIGTERM and SIGHUP close the client before they terminate the process,
     unless the program handles these signals itself.

@@ -68,7 +68,7 @@ class Holding(HidesInternals, Generic[A]):
 
     @property
     def lost(self) -> bool:
-        """True if the lock or item is lost, or if the leader or worker function for it has failed.
+        """True if the lock or item is lost, or if the block or function under it has failed.
 
         The value becomes true before another client can take over. Reading this property is cheap,
         because it only checks the clock.
