@@ -212,7 +212,8 @@ function anyProblem(
   definitions: Definitions,
   depth: number,
 ): Failure | null {
-  const wrongTag = tagProblem(forms, value, path, definitions);
+  const wrongTag =
+    tagProblem(forms, value, path, definitions) ?? selectorProblem(forms, value, path);
   if (wrongTag !== null) return wrongTag;
   const problems: (Failure | null)[] = [];
   for (const form of forms) {
@@ -221,8 +222,7 @@ function anyProblem(
     problems.push(found);
   }
   const literals = forms.map(form => form.const).filter(literal => literal !== undefined);
-  if (literals.length === forms.length)
-    return invalid(path, `must be one of ${literals.map(l => JSON.stringify(l)).join(", ")}`);
+  if (literals.length === forms.length) return notOneOf(path, literals);
   let best = 0;
   let bestScore = Number.NEGATIVE_INFINITY;
   forms.forEach((form, at) => {
@@ -233,6 +233,28 @@ function anyProblem(
     }
   });
   return problems[best] ?? null;
+}
+
+const notOneOf = (path: string, literals: readonly unknown[]): Failure =>
+  invalid(path, `must be one of ${literals.map(one => JSON.stringify(one)).join(", ")}`);
+
+/**
+ * Handles unions in which a field's value selects the variant, such as the `target` of a
+ * comparison. The message lists the values of all variants.
+ */
+function selectorProblem(forms: readonly Schema[], value: unknown, path: string): Failure | null {
+  if (!isObject(value)) return null;
+  for (const field of forms[0]?.required ?? []) {
+    const choices = forms.flatMap(({ properties }) => {
+      const inner = properties?.[field] ?? {};
+      return inner.anyOf ?? [inner];
+    });
+    const literals = [...new Set(choices.map(one => one.const))];
+    if (literals.includes(undefined) || literals.includes(value[field])) continue;
+    if (Object.hasOwn(value, field))
+      return notOneOf(path === "" ? field : `${path}.${field}`, literals);
+  }
+  return null;
 }
 
 /**

@@ -8,9 +8,14 @@ import { action, clusterCommand } from "../frame/program.js";
 import { readInput } from "./input.js";
 
 const HELP = `
-{"compare": [{"key": "a", "target": "modRevision", "op": "=", "to": 7}],
+{"compare": [{"key": "a", "target": "modRevision", "op": "=", "to": 7},
+             {"key": "state", "target": "value", "op": "=", "value": "open"}],
  "success": [{"put": {"key": "a", "value": "1"}}, {"delete": {"prefix": "b/"}}],
  "failure": [{"range": {"key": "a"}}]}
+
+The targets version, createRevision and modRevision are compared with "to", the
+target value with "value", and the target lease with "lease". Values compare as
+bytes, so pad numbers with zeros.
 
 Exit codes: 0 the success branch was taken, 1 the failure branch.`;
 
