@@ -27,7 +27,12 @@ export type Compare =
       /** An absent key compares as 0. */
       readonly to: number;
     })
-  | (Span & { readonly target: "value"; readonly op: Comparison; readonly value: string })
+  | (Span & {
+      readonly target: "value";
+      readonly op: Comparison;
+      /** Values compare as bytes, so "10" is less than "9". */
+      readonly value: string;
+    })
   | (Span & {
       readonly target: "lease";
       readonly op: Comparison;
@@ -76,8 +81,14 @@ export type TxnOperation =
         readonly sequence?: string;
       };
     }
-  | { readonly delete: Span & { readonly prev?: boolean } }
-  | { readonly range: Omit<ParamsOf<"kv.range">, "consistency"> }
+  | {
+      readonly delete: Span & {
+        /** With a prefix or a range, also deletes the keys of locks, whose holders lose them. */
+        readonly locks?: boolean;
+        readonly prev?: boolean;
+      };
+    }
+  | { readonly range: Omit<ParamsOf<"kv.range">, "consistency" | "markLocks"> }
   | { readonly txn: TxnBranches }
   | { readonly push: ParamsOf<"queue.push"> }
   | { readonly ack: Pick<ParamsOf<"queue.ack">, "name" | "token"> }

@@ -24,7 +24,7 @@ export const directories: Workload = async (me, work) => {
     const put = { key: "tree/d/", value: "", directory: true, lease };
     await ask("kv.txn", { success: [{ put }] });
     await ask("lock.acquire", { name: "tree/d/x", ttlMs: TTL_MS, waitMs: 0 });
-    const deleted = await ask("kv.delete", { prefix: "tree/" });
+    const deleted = await ask("kv.delete", { prefix: "tree/", locks: true });
     if (deleted !== null) work.count("deleted with a directory");
     if (me.random.below(4) === 0) await endManyLocks(me, work);
   }

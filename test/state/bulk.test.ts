@@ -97,7 +97,7 @@ test("a transaction deletes the keys around a lock and an earlier put in runs", 
   const steps = keys.map(span => ({ op: "delete", span }) as const);
   single.do(txn(put, ...steps, ...later));
   const removed = vi.spyOn(KeyMap.prototype, "delete");
-  const result = bulk.do(txn(put, { op: "delete", span: SOME }, ...later));
+  const result = bulk.do(txn(put, { op: "delete", span: SOME, endsLocks: true }, ...later));
   expect(removed.mock.calls.length).toBeLessThan(50);
   expect(result).toMatchObject({ results: [{}, { deleted: 81 }, {}, { count: 20 }] });
   expect(bulk.machine.hash()).toBe(single.machine.hash());

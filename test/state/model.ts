@@ -216,13 +216,14 @@ export class Model {
     const succeeded = txn.compare.every(compare => this.#holds(compare, old));
     for (const step of succeeded ? txn.success : txn.failure) {
       if (step.op === "txn") this.#txn(step.txn, old, touched, entered);
-      else if (step.op !== "range") this.#step(step, touched, entered);
+      else if (step.op !== "range") this.#step(step, old, touched, entered);
     }
     return succeeded;
   }
 
   #step(
     step: Exclude<TxnStep, { op: "txn" | "range" }>,
+    old: ModelRecord[],
     touched: string[],
     entered: string[],
   ): void {
@@ -231,7 +232,8 @@ export class Model {
     const lease = "lease" in step && typeof step.lease === "string" ? step.lease : "";
     if (step.op === "put") this.#write(step, lease);
     if (step.op === "append") this.#append(step.prefix, step.value, lease);
-    if (step.op === "delete") this.#delete(step.span);
+    if (step.op === "delete")
+      this.#delete(step.span, step.endsLocks !== true && !("key" in step.span));
     const changed = [
       ...before.filter(
         b => this.#find(b.key)?.mod !== b.mod || this.#find(b.key)?.version !== b.version,
@@ -241,10 +243,16 @@ export class Model {
     const keys = new Set(changed.map(r => r.key));
     if (step.op === "put") keys.add(step.key);
     for (const key of keys) {
-      // What an earlier step has put can be deleted, and nothing can be put twice.
-      if (touched.includes(key) && step.op !== "delete") throw new Refused("INVALID_PARAMETER");
-      touched.push(key);
       const now = this.#find(key);
+      // A key can be put again only after a deletion, and only if no lock request is replaced.
+      const replaced = old.find(r => r.key === key);
+      const isRecreated =
+        step.op === "put" &&
+        !before.some(b => b.key === key) &&
+        (replaced === undefined || (replaced.line === "" && now?.line === ""));
+      if (touched.includes(key) && step.op !== "delete" && !isRecreated)
+        throw new Refused("INVALID_PARAMETER");
+      touched.push(key);
       if (now === undefined || now.line === "" || before.some(b => b.key === key)) continue;
       if (entered.includes(now.line)) throw new Refused("ONE_ENTRY_PER_LINE");
       entered.push(now.line);
@@ -339,8 +347,8 @@ export class Model {
     });
   }
 
-  #delete(span: KeySpan): number {
-    const found = this.#inSpan(span);
+  #delete(span: KeySpan, keepsLocks = false): number {
+    const found = this.#inSpan(span).filter(r => !keepsLocks || r.line === "");
     for (const record of found) if (this.records.includes(record)) this.#remove(record);
     return found.length;
   }

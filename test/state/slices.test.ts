@@ -9,7 +9,7 @@ const DELETE: Command = { kind: "kv.delete", span };
 const TXN: Command = {
   kind: "kv.txn",
   compare: [],
-  success: [{ op: "delete", span }],
+  success: [{ op: "delete", span, endsLocks: true }],
   failure: [],
 };
 const FIRST = { key: "a/0/00000000000000000002" };

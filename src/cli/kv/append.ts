@@ -18,7 +18,7 @@ export function append() {
     ),
   ).addHelpText("after", HELP);
   return action<GuardOptions & WriteOptions>(command, async ([given = "", text], options) => {
-    // `range` and the HTTP route take the prefix with its slash, and the node adds a slash.
+    // The node keeps a trailing slash before log format 13, and rejects it with a lease.
     const prefix = given.replace(/\/$/, "");
     if (prefix === "") return complain("the prefix is empty (is a variable unset?)", options);
     const guard = guardFrom(options);

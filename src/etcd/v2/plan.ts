@@ -197,7 +197,7 @@ const remove: Planner = (request, facts) => {
     isDirectory: true,
     compare: [isAbsent(path), ...(recursive ? [] : [isEmpty])],
     ...NO_PARENTS,
-    steps: [own, { delete: { prefix: key } }],
+    steps: [own, { delete: { prefix: key, locks: true } }],
   };
 };
 

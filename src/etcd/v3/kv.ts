@@ -9,7 +9,7 @@ import { rangeStream } from "./range-stream.js";
 import { mayRelease } from "./recipe.js";
 import { unary } from "./service.js";
 import { txn } from "./txn.js";
-import { keyValueOf, safeNumberOf, spanOf } from "./values.js";
+import { keyValueOf, safeNumberOf, spanOf, withLocks } from "./values.js";
 
 export const kvService = (backend: Backend): ReadonlyMap<string, Method> =>
   new Map<string, Method>([
@@ -37,7 +37,7 @@ export const kvService = (backend: Backend): ReadonlyMap<string, Method> =>
           const { revision, deleted } = await leaveUnread(backend, call, span.key);
           return { header: backend.header(revision), deleted };
         }
-        const wanted = request.prev_kv ? { prev: true, ...span } : span;
+        const wanted = withLocks(request.prev_kv ? { prev: true, ...span } : span);
         const { revision, deleted, prev = [] } = await backend.ask(call, "kv.delete", wanted);
         const former = prev.length === 0 ? {} : { prev_kvs: prev.map(keyValueOf) };
         return { header: backend.header(revision), deleted, ...former };

@@ -27,6 +27,7 @@ import {
   type Span,
   safeNumberOf,
   spanOf,
+  withLocks,
 } from "./values.js";
 
 export async function txn(
@@ -101,7 +102,7 @@ function operationOf(operation: Message<"RequestOp">): TxnOperation {
   const { request_range, request_put, request_delete_range, request_txn } = operation;
   if (request_put !== null) return { put: putParams(request_put) };
   if (request_delete_range !== null) {
-    const span = spanOf(request_delete_range);
+    const span = withLocks(spanOf(request_delete_range));
     return { delete: request_delete_range.prev_kv ? { prev: true, ...span } : span };
   }
   if (request_txn !== null) return { txn: branchesOf(request_txn) };

@@ -93,6 +93,10 @@ export function spanOf({
   return endOfPrefix(from) === end ? { prefix: from } : { key: from, rangeEnd: end };
 }
 
+/** In etcd's API, deleting a range also deletes the keys of locks. */
+export const withLocks = <Deleted extends Span>(span: Deleted): Deleted & { locks?: true } =>
+  "prefix" in span || "rangeEnd" in span || "toEnd" in span ? { ...span, locks: true } : span;
+
 function endOfPrefix(prefix: string): string {
   const last = prefix.length - 1;
   return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1);

@@ -167,6 +167,7 @@ export const ListedRecord = record({
   modRevision: Revision,
   version: count("The number of writes to the key since it was created."),
   lease: Type.Optional(Lease),
+  lock: Type.Optional(bytes("With `markLocks`, the name of the lock that this key requests.")),
 });
 
 /** A client has asked the holder to release the lock. */

@@ -19,7 +19,7 @@ import {
   Value,
 } from "./fields.js";
 import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
-import { expiring, optionalSpanRule, putRule, spanRule } from "./rules.js";
+import { deleteRule, expiring, putRule, rangeRule } from "./rules.js";
 
 const conditions = {
   prevExist: Type.Optional(flag("If true, the key must exist. If false, the key must not exist.")),
@@ -67,7 +67,7 @@ export const KvPutResult = record({
 
 export const KvAppendParams = record({
   prefix: bytes(
-    "The new key consists of this prefix, a slash, and its create revision as 20 digits.",
+    "The new key consists of this prefix, a slash, and its create revision as 20 digits. Trailing slashes are ignored, and are rejected with `lease`.",
     LIMITS.nameBytes,
   ),
   value: Value,
@@ -138,6 +138,9 @@ export const KvRangeParams = record({
   maxCreateRevision: Type.Optional(Revision),
   minModRevision: Type.Optional(Revision),
   maxModRevision: Type.Optional(Revision),
+  markLocks: Type.Optional(
+    flag("Set `lock` in the records of lock requests. Cannot be combined with `revision`."),
+  ),
   consistency: Type.Optional(Consistency),
 });
 export const KvRangeResult = record({
@@ -152,8 +155,14 @@ export const KvCompactParams = record({
 });
 export const KvCompactResult = record({ revision: Revision });
 
+/** Shared by `kv.delete` and the deletes in transactions. */
+export const Locks = flag(
+  "With a prefix or a range, also delete the keys of locks, elections and job runs. Their holders lose them.",
+);
+
 export const KvDeleteParams = record({
   ...keySpan,
+  locks: Type.Optional(Locks),
   ...conditions,
   prev: Type.Optional(flag("Return the deleted records.")),
 });
@@ -161,6 +170,7 @@ export const KvDeleteResult = record({
   deleted: count("How many keys were deleted."),
   revision: Revision,
   prev: Type.Optional(Type.Array(KeyRecord)),
+  lockKeysKept: Type.Optional(count("How many keys of locks were not deleted, if any.", 1)),
 });
 
 export const KV_OPERATIONS = {
@@ -197,14 +207,14 @@ export const KV_OPERATIONS = {
   "kv.range": {
     description: "Lists the keys of a range, in order.",
     params: KvRangeParams,
-    rule: optionalSpanRule,
+    rule: rangeRule,
     result: KvRangeResult,
     errors: ["HISTORY_GONE", "REVISION_IN_FUTURE", "KEY_TOO_LARGE", "RESULT_TOO_LARGE"],
   },
   "kv.delete": {
-    description: "Deletes a key or a range, if the conditions hold.",
+    description: "Deletes a key, or a range except its locks, if the conditions hold.",
     params: KvDeleteParams,
-    rule: spanRule,
+    rule: deleteRule,
     result: KvDeleteResult,
     errors: [
       "CONDITION_FAILED",

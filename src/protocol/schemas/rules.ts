@@ -44,6 +44,16 @@ function someSpanProblem(span: Span, path: string): Problem | null {
   return spanProblem(span, path);
 }
 
+function deleteProblem(params: Span & { readonly locks?: unknown }, path: string): Problem | null {
+  const { key, rangeEnd, toEnd, locks } = params;
+  if (locks === false && key !== undefined && rangeEnd === undefined && toEnd !== true)
+    return invalid(
+      `${path}locks`,
+      "locks: false requires a prefix or a range; a single key is deleted even if it belongs to a lock",
+    );
+  return someSpanProblem(params, path);
+}
+
 export const expiring: Rule = ({ lease, ttlMs }) =>
   lease !== undefined && ttlMs !== undefined
     ? invalid("ttlMs", "give lease or ttlMs, not both: a lease has its own TTL")
@@ -167,7 +177,7 @@ function branchProblem(
     if ("put" in step)
       found = stepPutProblem(step.put, `${within}put.`) ?? putProblem(step.put, `${within}put.`);
     else if ("append" in step) found = expiring(step.append);
-    else if ("delete" in step) found = someSpanProblem(step.delete, `${within}delete.`);
+    else if ("delete" in step) found = deleteProblem(step.delete, `${within}delete.`);
     else if ("range" in step) found = spanProblem(step.range, `${within}range.`);
     else if ("push" in step) found = pushRule(step.push);
     else if ("txn" in step) found = txnProblem(step.txn, `${within}txn.`, around);
@@ -221,8 +231,12 @@ export const purgeRule: Rule = params => {
 };
 
 export const putRule: Rule = params => expiring(params) ?? putProblem(params, "");
-export const optionalSpanRule: Rule = params => spanProblem(params, "");
 export const spanRule: Rule = params => someSpanProblem(params, "");
+export const deleteRule: Rule = params => deleteProblem(params, "");
+export const rangeRule: Rule = params =>
+  params.markLocks === true && params.revision !== undefined
+    ? invalid("markLocks", "give markLocks or revision, not both")
+    : spanProblem(params, "");
 export const txnRule: Rule = params => txnProblem(params as TxnBranches, "", TOP);
 export const acquireRule: Rule = params => held(params) ?? waitRule(params);
 

@@ -32,6 +32,7 @@ import {
   KvRangeParams,
   KvRangeResult,
   kept,
+  Locks,
 } from "./kv.js";
 import { GUARDED, LEASED, SIZED } from "./operation-errors.js";
 import { QueueAckResult, QueuePushParams, QueuePushResult } from "./queue.js";
@@ -114,7 +115,7 @@ const putStep = record({
 });
 const appendStep = record({
   append: record({
-    prefix: bytes("The prefix under which the sequenced key is created.", LIMITS.nameBytes),
+    prefix: bytes("The prefix of the sequenced key, as in `kv.append`.", LIMITS.nameBytes),
     value: Value,
     lease: Type.Optional(Lease),
     ...ttl,
@@ -126,9 +127,17 @@ const appendStep = record({
   }),
 });
 const deleteStep = record({
-  delete: record({ ...span, prev: Type.Optional(flag("Return the deleted records.")) }),
+  delete: record({
+    ...span,
+    locks: Type.Optional(Locks),
+    prev: Type.Optional(flag("Return the deleted records.")),
+  }),
 });
-const { consistency: _consistency, ...rangeProperties } = KvRangeParams.properties;
+const {
+  consistency: _consistency,
+  markLocks: _markLocks,
+  ...rangeProperties
+} = KvRangeParams.properties;
 const rangeStep = record({ range: record(rangeProperties) });
 
 const pushStep = record({ push: QueuePushParams });

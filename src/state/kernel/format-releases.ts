@@ -49,6 +49,8 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
     enables: [
       "A lock, run or claim cannot use the lease that was created for another lock.",
       "etcd's mutex and election wait for the quiet time after a restore.",
+      "The prefixes line and line/ name one line of sequenced keys.",
+      "A transaction that deletes a prefix keeps its locks, and can put keys under it.",
     ],
   },
 ];

@@ -348,4 +348,10 @@ export const SINCE = {
   quietEtcdLocks: 13,
   /** The grants at the end of the quiet time have a revision of their own. */
   revisionAfterQuietTime: 13,
+  /** An append ignores trailing slashes, and rejects them on an existing lease. */
+  appendIgnoresSlash: 13,
+  /** A transaction's step that deletes a range keeps lock requests, unless it has `endsLocks`. */
+  stepsKeepLocks: 13,
+  /** A transaction can put a key that an earlier step has deleted. */
+  putAfterDelete: 13,
 } as const;

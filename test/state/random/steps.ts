@@ -62,7 +62,12 @@ function stepsOf(of: Subjects, depth: number): Steps {
       ...dice.maybe(2, () => ({ lease: of.anyLease() })),
       ...dice.maybe(5, () => ({ sequence: of.name() })),
     }),
-    delete: () => ({ op: "delete", span: of.span(), ...dice.maybe(3, () => ({ prev: true })) }),
+    delete: () => ({
+      op: "delete",
+      span: of.span(),
+      ...dice.maybe(3, () => ({ prev: true })),
+      ...dice.maybe(3, () => ({ endsLocks: true })),
+    }),
     range: () => ({ op: "range", query: { span: of.span() } }),
     txn: () => ({
       op: "txn",

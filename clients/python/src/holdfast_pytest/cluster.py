@@ -185,7 +185,7 @@ class Cluster:
         """
         from holdfast_client import HoldfastError
 
-        client.call("kv.delete", {"prefix": ""})
+        client.call("kv.delete", {"prefix": "", "locks": True})
         for listed in _listed(client, "queue.list", "queues", "name"):
             queue = client.queue(listed["name"])
             queue.purge("all")

@@ -15,10 +15,12 @@ export interface Latch {
 }
 
 export function latch(hf: Client, name: string, count: number): Latch {
+  // An append ignores a trailing slash, which would put its key outside the latch's prefix.
+  const line = name.endsWith("/") ? `${name}/-` : name;
   return {
     async countDown(by, options) {
       checkOptions(options, CALL_OPTIONS);
-      if (by === undefined) await hf.kv.append(name, "", options);
+      if (by === undefined) await hf.kv.append(line, "", options);
       else await hf.kv.put(`${name}/${by}`, "", options);
     },
     async wait(options = {}) {

@@ -71,7 +71,7 @@ export const keySections = ({ exact, sequenced }: RelatedKeys = {}): KeySection[
   ...(sequenced === undefined ? [] : [sequencedSection(sequenced)]),
 ];
 
-const NUMBER = /^\/0000\d{16}$/;
+const NUMBER = /^\/\/?0000\d{16}$/;
 
 /** Whether the section about sequenced keys lists or counts this key. */
 export function isSequencedIn({ sequenced }: RelatedKeys, key: string): boolean {

@@ -110,6 +110,7 @@ export const remove = writing<"kv.delete">(
       return { kind: "kv.deleteUnchanged", key: span.key, since: unchangedSince };
     const command: Mutable<CommandOf<"kv.delete">> = { kind: "kv.delete", span };
     if (params.prev === true) command.prev = true;
+    if (params.locks !== true && !("key" in span)) command.skipsLocks = true;
     setConditions(command, params);
     return command;
   },
@@ -131,7 +132,14 @@ export const range = reading<"kv.range">(({ core }, params) => {
   const query = queryOf(params);
   if (isFailure(query)) return query;
   const found = core.machine.range(query);
-  return isRefusal(found) ? found : rangeResult(found);
+  if (isRefusal(found)) return found;
+  if (params.markLocks !== true) return rangeResult(found);
+  const { kv } = core.machine.state;
+  const records = found.records.map(record => {
+    const lock = kv.get(record.key)?.request?.name;
+    return lock === undefined ? record : { ...record, lock };
+  });
+  return { ...rangeResult(found), records };
 }, isLongRange);
 
 /** Returns the current number of keys in a range, or 0 if the range is invalid. */
@@ -207,9 +215,11 @@ export function putResult(result: PutResult): ResultOf<"kv.put"> {
 }
 
 export function deleteResult(result: DeleteResult): ResultOf<"kv.delete"> {
-  const { deleted, revision, prev } = result;
-  if (prev === undefined) return { deleted, revision };
-  return { deleted, revision, prev: prev.map(recordOf) };
+  const { deleted, revision, prev, locksSkipped } = result;
+  const shown: Mutable<ResultOf<"kv.delete">> = { deleted, revision };
+  if (prev !== undefined) shown.prev = prev.map(recordOf);
+  if (locksSkipped !== undefined) shown.lockKeysKept = locksSkipped;
+  return shown;
 }
 
 export function rangeResult(result: RangeResult): ResultOf<"kv.range"> {

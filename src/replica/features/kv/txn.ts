@@ -20,6 +20,7 @@ import {
   type KeySpan,
   MAX_TXN_STEPS,
   type PutStep,
+  SINCE,
   type Txn,
   type TxnCommand,
   type TxnResult,
@@ -32,7 +33,7 @@ import { clockDoubt } from "../../kernel/clock/doubt.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCommand } from "../../kernel/permissions/authorize.js";
 import { type SpanFields, spanOf } from "../../kernel/permissions/spans.js";
-import { invalid } from "../../kernel/results/failure.js";
+import { invalid, notFinalized } from "../../kernel/results/failure.js";
 import { pushOf, pushResult } from "../queues/operations.js";
 import { drawOf } from "../sequences/operations.js";
 import { deleteResult, isLongRange, keep, putResult, queryOf, rangeResult } from "./operations.js";
@@ -95,9 +96,12 @@ function isLongTxn({ compare = [], success = [], failure = [] }: TxnBranches): b
 const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
   prefix === undefined && rangeEnd === undefined && toEnd !== true;
 
-type LeaseSource = Pick<ReplicaCore, "generateLeaseId">;
+type TxnCore = Pick<ReplicaCore, "generateLeaseId" | "machine">;
 
-function commandOf(params: ParamsOf<"kv.txn">, core: LeaseSource): TxnCommand | Failure {
+const stepsKeepLocks = ({ machine }: TxnCore): boolean =>
+  machine.entryFormat >= SINCE.stepsKeepLocks;
+
+function commandOf(params: ParamsOf<"kv.txn">, core: TxnCore): TxnCommand | Failure {
   // Reject an oversized transaction before it enters the log. Otherwise every member might decode
   // hundreds of thousands of steps only to reject them.
   if (stepsIn(params) > MAX_TXN_STEPS)
@@ -124,7 +128,7 @@ function stepsIn({ success = [], failure = [] }: TxnBranches): number {
   return steps;
 }
 
-function branchesOf(branches: TxnBranches, core: LeaseSource): Txn {
+function branchesOf(branches: TxnBranches, core: TxnCore): Txn {
   return {
     compare: (branches.compare ?? []).map(compareOf),
     success: (branches.success ?? []).map(step => stepOf(step, core)),
@@ -158,12 +162,12 @@ function named(fields: SpanFields, part: string): KeySpan {
  */
 function leaseOfStep(
   { lease, ttlMs }: { readonly lease?: string; readonly ttlMs?: number },
-  core: LeaseSource,
+  core: TxnCore,
 ): PutStep["lease"] | undefined {
   return ttlMs === undefined ? lease : { id: core.generateLeaseId(), ttlMs };
 }
 
-function stepOf(step: TxnOperation, core: LeaseSource): TxnStep {
+function stepOf(step: TxnOperation, core: TxnCore): TxnStep {
   if ("put" in step) {
     const { key, value = "", prev, directory, cause } = step.put;
     const lease = leaseOfStep(step.put, core);
@@ -184,7 +188,12 @@ function stepOf(step: TxnOperation, core: LeaseSource): TxnStep {
   }
   if ("delete" in step) {
     const span = named(step.delete, "delete");
-    return { op: "delete", span, ...(step.delete.prev === true ? { prev: true } : {}) };
+    const { prev, locks } = step.delete;
+    // On older formats, every step ends the locks in its range.
+    const endsLocks = locks === true && stepsKeepLocks(core);
+    if (locks === false && !stepsKeepLocks(core))
+      throw new InvalidTxn(notFinalized("locks", false));
+    return { op: "delete", span, ...(prev ? { prev } : {}), ...(endsLocks ? { endsLocks } : {}) };
   }
   if ("range" in step) return { op: "range", query: orThrow(queryOf(step.range)) };
   if ("push" in step) return { op: "push", ...pushOf(step.push) };

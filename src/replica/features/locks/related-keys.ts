@@ -34,10 +34,11 @@ export function findRelatedKeys(
 ): RelatedKeys | undefined {
   let exact: RelatedKeys["exact"];
   let sequenced: Sequenced | undefined;
-  for (const spelling of spellingsOf(name)) {
-    exact ??= exactKey(state, spelling, sees);
+  const spellings = spellingsOf(name);
+  for (const spelling of spellings) exact ??= exactKey(state, spelling, sees);
+  // The line `NAME` includes the keys below `NAME//`, so that spelling shows more than `NAME/`.
+  for (const spelling of name.endsWith("/") ? [...spellings.slice(1), name] : spellings)
     sequenced ??= sequencedKeys(state, spelling, sees);
-  }
   return (exact ?? sequenced) && given({ exact, sequenced });
 }
 

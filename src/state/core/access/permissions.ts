@@ -14,6 +14,7 @@ import type { Caller, GrantRef, KeySpan } from "../../kernel/command/command.js"
 import { type Refusal, refuse } from "../../kernel/command/result.js";
 import { SINCE } from "../../kernel/formats.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
+import { appendPrefixOf } from "../kv/append-prefix.js";
 import type { ClaimRef } from "../kv/queue-step-codec.js";
 import type { KvRecord } from "../kv/record.js";
 import { lockNameOfNewKey } from "../kv/sequence.js";
@@ -73,6 +74,11 @@ export class Permissions {
 
   name(need: Need, name: string): Refusal | null {
     return this.#allows(need, `${name}/`, `${name}0`) ? null : this.#denied(need, { name });
+  }
+
+  /** Checks an append against the range in which its key is created. */
+  append(prefix: string): Refusal | null {
+    return this.name(NEED.append, appendPrefixOf(prefix, this.#state.entryFormat));
   }
 
   /**

@@ -6,7 +6,7 @@ export const KEEP_FLAG = { value: 1, lease: 2 } as const;
  * The tags of transaction steps. `keepingPut` and the tags after it were added in format 3.
  * `richPut` is a put whose flags select further fields. `leasedAppend` is an append with a private
  * lease, whose id is encoded after the whole transaction. `numberedAppend` is a sequence name
- * followed by an append.
+ * followed by an append. `deleteWithLocks` was added in format 13.
  */
 export const STEP_TAG = {
   put: 1,
@@ -21,6 +21,7 @@ export const STEP_TAG = {
   ack: 10,
   draw: 11,
   numberedAppend: 12,
+  deleteWithLocks: 13,
 } as const;
 
 /** The flags of `richPut`. The values 1 and 2 have the same meaning as in `KEEP_FLAG`. */

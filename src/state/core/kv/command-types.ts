@@ -122,7 +122,17 @@ export type TxnStep =
       /** Appends this sequence's next number to the key, as 16 digits. Since format 3. */
       readonly sequence?: string;
     }
-  | { readonly op: "delete"; readonly span: KeySpan; readonly prev?: boolean }
+  | {
+      readonly op: "delete";
+      readonly span: KeySpan;
+      readonly prev?: boolean;
+      /**
+       * Also deletes the lock requests in a range. Before format 13, every step did so, and this
+       * field did not exist. Keeping locks needs no field, so a node that has not yet applied the
+       * first entry of format 13 cannot end a lock by mistake.
+       */
+      readonly endsLocks?: boolean;
+    }
   | { readonly op: "range"; readonly query: RangeQuery }
   | { readonly op: "txn"; readonly txn: Txn }
   /** Since format 3. */

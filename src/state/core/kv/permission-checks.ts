@@ -62,7 +62,7 @@ export const appendPermission = (
 ): Refusal | null =>
   typeof lease === "string"
     ? (permissions.name(NEED.lock, prefix) ?? permissions.lease(lease))
-    : permissions.name(NEED.append, prefix);
+    : permissions.append(prefix);
 
 const remove = (span: KeySpan, permissions: Permissions): Refusal | null =>
   "key" in span && permissions.ownsKey(span.key) ? null : permissions.span(NEED.write, span);

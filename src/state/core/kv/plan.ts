@@ -5,13 +5,14 @@
 
 import type { KeySpan } from "../../kernel/command/command.js";
 import { type Refusal, refuse } from "../../kernel/command/result.js";
+import { SINCE } from "../../kernel/formats.js";
 import type { Steps } from "../../kernel/steps.js";
 import { WORK } from "../../kernel/work.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { checkRoom } from "../budget/room.js";
 import { type Purpose, stricter } from "../budget/shares.js";
 import { arePlain } from "./bulk.js";
-import { checkLeaseRoom, checkPrevRecordsFit } from "./check.js";
+import { checkLeaseRoom, checkPrevRecordsFit, invalidBecause } from "./check.js";
 import type { PutCause, PutStep, RangeQuery, TxnStep } from "./command-types.js";
 import type {
   AppendResult,
@@ -61,9 +62,20 @@ export class Plan {
   }
 
   put(step: PutStep): PutResult | Refusal {
-    if (this.#changes.layer.has(step.key)) return twice(step.key);
+    const { key } = step;
+    const planned = this.#changes.layer.get(key);
+    const isDeleted = planned === null && this.#changes.format >= SINCE.putAfterDelete;
+    if (planned !== undefined && !isDeleted) return twice(key);
     const put = preparePut(this.#state, step, this.#changes);
     if ("kind" in put) return put;
+    // Waiters and observers learn from a key's creation and deletion that a request began or ended,
+    // and the single change of a replaced key would show neither.
+    const replaced = isDeleted ? this.#state.kv.get(key) : undefined;
+    if (replaced !== undefined && (replaced.request !== null || put.record.request !== null))
+      return invalidBecause(
+        "txn",
+        `${key} is the key of a lock request, which cannot be deleted and put in one transaction`,
+      );
     return this.#add(put, step.cause) ?? putResult(put, step.prev === true);
   }
 

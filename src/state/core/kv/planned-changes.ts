@@ -3,7 +3,8 @@
  *
  * Each key changes at most once in a write, so (revision, key) identifies one change. To preserve
  * that rule, a put is cancelled if the same transaction later deletes the key. If the key existed
- * before the transaction, the plan then deletes the previous record.
+ * before the transaction, the plan then deletes the previous record. If the transaction deletes a
+ * key and then puts it, the put's change replaces the previous record with a newly created record.
  */
 
 import { overBudget } from "../../kernel/apply-context.js";
@@ -95,7 +96,7 @@ export class PlannedChanges implements Cascade, EarlierSteps {
   readonly #isOld: boolean;
   /** How many keys the plan may change. */
   readonly #maxKeys: number;
-  /** The work below directories that changes no further key. See `Cascade.charge`. */
+  /** The work that changes no further key. See `Cascade.charge`. */
   #charged = 0;
   /** The live keys with the overlay applied. The map is null until a directory needs it. */
   #merged: KeyMap<KvRecord> | null = null;
@@ -107,6 +108,8 @@ export class PlannedChanges implements Cascade, EarlierSteps {
    * deletions does not pay for it.
    */
   #puts: PlannedPuts | null = null;
+  /** The keys that were deleted and then put. Their planned removals are not committed. */
+  #recreated: Set<string> | null = null;
   #ending: Set<string> | null = null;
   /** The number of keys that each lease will gain. */
   readonly #leaseGrowth = new Map<string, number>();
@@ -178,6 +181,11 @@ export class PlannedChanges implements Cascade, EarlierSteps {
       this.#leasesMade.set(lease, made);
       this.growth += leaseCharge(this.state, made);
     }
+    if (this.layer.has(key)) {
+      this.#recreated ??= new Set();
+      this.#recreated.add(key);
+      this.#charged++;
+    }
     this.#puts?.add(put, this.#changes.length);
     this.#changes.push({ put, cause });
     this.layer.set(key, record);
@@ -231,9 +239,9 @@ export class PlannedChanges implements Cascade, EarlierSteps {
     for (const lease of this.leasesMade.values()) addLease(state, lease);
     for (const change of this.#changes) {
       if (change === null) continue;
-      if (change instanceof KvRecord) removeOne(state, change, DELETED);
+      if (change instanceof KvRecord) this.#commitRemoval(change);
       else if ("put" in change) this.#commitPut(change);
-      else if ("run" in change) yield* removePlain(state, change.run);
+      else if ("run" in change) yield* this.#commitRun(change);
       else if ("whole" in change) this.#commitWhole(change);
       else if ("lease" in change) closeLease(state, change.lease, DELETED);
       else clearLater(state, change);
@@ -243,8 +251,29 @@ export class PlannedChanges implements Cascade, EarlierSteps {
   }
 
   #commitPut({ put: { prev, record }, cause }: PlannedPut): void {
+    const live = this.state.kv.get(record.key);
     // Before format 4, a directory's cascade may already have deleted the key.
-    if (this.state.kv.get(record.key) === prev) putRecord(this.state, prev, record, cause);
+    if (live === prev || this.#isRecreated(record)) putRecord(this.state, live, record, cause);
+  }
+
+  #commitRemoval(record: KvRecord): void {
+    if (!this.#isRecreated(record)) removeOne(this.state, record, DELETED);
+  }
+
+  /** Removes the parts of the run between its recreated keys. */
+  *#commitRun({ run }: Run): Steps {
+    let from = 0;
+    if (this.#recreated !== null)
+      for (const [at, record] of run.entries()) {
+        if (!this.#isRecreated(record)) continue;
+        yield* removePlain(this.state, run.slice(from, at));
+        from = at + 1;
+      }
+    yield* removePlain(this.state, from === 0 ? run : run.slice(from));
+  }
+
+  #isRecreated({ key }: KvRecord): boolean {
+    return this.#recreated?.has(key) === true;
   }
 
   #commitWhole({ whole }: Whole): void {
@@ -337,6 +366,7 @@ export class PlannedChanges implements Cascade, EarlierSteps {
     }
     const { put } = this.#changes[at] as PlannedPut;
     this.#puts?.at.delete(key);
+    this.#recreated?.delete(key);
     this.#changes[at] = null;
     if (put.prev !== undefined) this.#changes.push(put.prev);
     const made = this.#leasesMade?.get(put.record.lease);

@@ -33,6 +33,8 @@ export interface EarlierSteps {
   readonly size: number;
   readonly leasesMade: ReadonlyMap<string, Lease>;
   isEnding(lease: string): boolean;
+  /** Returns the key's record after the planned changes. */
+  record(key: string): KvRecord | undefined;
 }
 
 /** A validated change to one key that has not been written yet. */
@@ -64,7 +66,7 @@ export function preparePut(
   earlier: EarlierSteps | null,
 ): PreparedPut | Refusal {
   const { key, keepValue, keepLease } = put;
-  const prev = state.kv.get(key);
+  const prev = earlier === null ? state.kv.get(key) : earlier.record(key);
   const value = keepValue === true ? (prev?.value ?? "") : put.value;
   const named = keepLease === true ? (prev?.lease ?? "") : existingLease(put.lease);
   const keeps = keepValue === true || keepLease === true;

@@ -7,6 +7,7 @@ import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { checkRoom, purposeOfRecord } from "../budget/room.js";
 import { leaseCharge, recordGrowth } from "../budget/size.js";
 import { addLease } from "../lease/lease-commands.js";
+import { withoutTrailingSlash } from "./append-prefix.js";
 import { checkLeaseRoom } from "./check.js";
 import type { PutCommand } from "./command-types.js";
 import type { PutResult } from "./declarations.js";
@@ -20,10 +21,9 @@ export function applyPut(state: ReplicatedState, command: PutCommand): CommandRe
   return write(state, put) ?? putResult(put, command.prev === true);
 }
 
-export function applyAppend(
-  state: ReplicatedState,
-  command: CommandOf<"kv.append">,
-): CommandResult {
+export function applyAppend(state: ReplicatedState, given: CommandOf<"kv.append">): CommandResult {
+  const command = withoutTrailingSlash(state, given);
+  if (command.kind === "refused") return command;
   const revision = state.revision + 1;
   const key = state.keys.of(command.prefix, revision);
   const put = prepareAppend(state, command, key, null);

@@ -40,11 +40,13 @@ export function scanSequencedKeys(
   visit: (record: KvRecord) => void,
 ): boolean {
   let examined = 0;
+  // Before format 13, the prefix `NAME/` created keys below `NAME//`, which are listed first.
   // A revision has at most 16 digits, so a sequenced key's number begins with four zeros.
-  state.kv.scan(`${name}/0000`, `${name}/0001`, (key, record) => {
-    if (++examined > limit) return false;
-    if (key.length === name.length + 1 + DIGITS && isSequencedForm(key)) visit(record);
-    return true;
-  });
+  for (const directory of [`${name}//`, `${name}/`])
+    state.kv.scan(`${directory}0000`, `${directory}0001`, (key, record) => {
+      if (++examined > limit) return false;
+      if (key.length === directory.length + DIGITS && isSequencedForm(key)) visit(record);
+      return true;
+    });
   return examined > limit;
 }

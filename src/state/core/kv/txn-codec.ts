@@ -43,6 +43,8 @@ export const txn: Field<TxnCommand> = {
 function newerInTxn({ success, failure }: Txn, format: number): string | null {
   for (const steps of [success, failure])
     for (const step of steps) {
+      if (step.op === "delete" && step.endsLocks === true && format < SINCE.stepsKeepLocks)
+        return "locks";
       if (step.op !== "push" && step.op !== "draw" && step.op !== "txn") continue;
       const newer =
         step.op === "txn" ? newerInTxn(step.txn, format) : newerInQueueStep(step, format);
@@ -110,7 +112,7 @@ function writeStep(into: Writer, step: TxnStep): void {
       into.string(typeof step.lease === "string" ? step.lease : "");
       return;
     case "delete":
-      into.u8(STEP_TAG.delete);
+      into.u8(step.endsLocks === true ? STEP_TAG.deleteWithLocks : STEP_TAG.delete);
       into.boolean(step.prev === true);
       writeSpan(into, step.span);
       return;
@@ -284,6 +286,11 @@ function readAppendStep(
   return { op: "append", prefix, value, ...(lease === "" ? {} : { lease }) };
 }
 
+function readDeleteStep(from: Reader): Extract<TxnStep, { readonly op: "delete" }> {
+  const prev = from.boolean("prev");
+  return { op: "delete", span: readSpan(from), ...(prev ? { prev } : {}) };
+}
+
 function readStep(from: Reader, decoding: Decoding, depth: number, leases: LeasesToCome): TxnStep {
   const tag = from.u8("step");
   if (tag > STEP_TAG.txn && decoding.format < SINCE.moreTxnSteps)
@@ -302,10 +309,12 @@ function readStep(from: Reader, decoding: Decoding, depth: number, leases: Lease
       const sequence = readString(from, "sequence");
       return { ...readAppendStep(from, from.u8("step"), leases), sequence };
     }
-    case STEP_TAG.delete: {
-      const prev = from.boolean("prev");
-      return { op: "delete", span: readSpan(from), ...(prev ? { prev } : {}) };
-    }
+    case STEP_TAG.delete:
+      return readDeleteStep(from);
+    case STEP_TAG.deleteWithLocks:
+      if (decoding.format < SINCE.stepsKeepLocks)
+        throw from.error("step", `is of unknown kind ${tag}`);
+      return { ...readDeleteStep(from), endsLocks: true };
     case STEP_TAG.range:
       return { op: "range", query: readRange(from, decoding.format) };
     case STEP_TAG.txn:

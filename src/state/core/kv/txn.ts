@@ -18,10 +18,11 @@ import {
 import { SINCE } from "../../kernel/formats.js";
 import { SILENT } from "../../kernel/output.js";
 import { type InSteps, inSteps, runToEnd, type Steps } from "../../kernel/steps.js";
-import { FREE_WORK, WORK } from "../../kernel/work.js";
+import { FREE_CHANGES, FREE_WORK, WORK } from "../../kernel/work.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { answerBytes } from "../dedup/answer-bytes.js";
 import { confirmedGrant } from "../lease/restored.js";
+import { withoutTrailingSlash } from "./append-prefix.js";
 import { checkGuard, checkName, invalid } from "./check.js";
 import type {
   Compare,
@@ -222,9 +223,23 @@ class TxnExecution {
   *#delete({
     span,
     prev,
+    endsLocks,
   }: Extract<TxnStep, { readonly op: "delete" }>): Steps<TxnStepResult | Refusal> {
+    const { applying, kv } = this.#state;
     const tooMany = this.#countExamined(this.plan.plannedWithin(span));
-    return tooMany ?? (yield* this.plan.delete(span, prev === true));
+    if (tooMany !== null) return tooMany;
+    const skipsLocks =
+      applying.format >= SINCE.stepsKeepLocks && endsLocks !== true && !("key" in span);
+    // The plan limits only the keys that it changes.
+    if (skipsLocks && applying.allowsOnlyFreeWork && kv.count(span.from, span.to) > FREE_CHANGES)
+      return overBudget();
+    const result = yield* this.plan.delete(span, prev === true, skipsLocks);
+    if (result.kind === "refused") return result;
+    // Every step could scan the same locks again. The plan has already counted the work.
+    this.#examined += result.locksSkipped ?? 0;
+    return this.#examined > MAX_EXAMINED
+      ? refuse("TOO_MANY_KEYS", { limit: MAX_EXAMINED })
+      : result;
   }
 
   #step(step: Exclude<TxnStep, { readonly op: "txn" | "delete" }>): TxnStepResult | Refusal {
@@ -232,13 +247,19 @@ class TxnExecution {
       case "put":
         return this.plan.put(step);
       case "append":
-        if (step.sequence !== undefined) return this.#appendNumbered(step, step.sequence);
-        return this.plan.append(step);
+        return this.#append(step);
       case "range":
         return this.#range(step.query);
       default:
         return this.#planQueues().step(step);
     }
+  }
+
+  #append(given: Extract<TxnStep, { readonly op: "append" }>): TxnStepResult | Refusal {
+    const step = withoutTrailingSlash(this.#state, given);
+    if ("code" in step) return step;
+    if (step.sequence !== undefined) return this.#appendNumbered(step, step.sequence);
+    return this.plan.append(step);
   }
 
   /** Allocates a number and creates the key with it, atomically. */

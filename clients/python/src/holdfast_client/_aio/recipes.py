@@ -166,7 +166,9 @@ class Latch(_Recipe):
     async def count_down(self, by: str | None = None, timeout: Duration | None = None) -> None:
         """Calls with the same `by` count once, so a caller can safely retry after a crash."""
         if by is None:
-            await self._kv.append(self.name, "", timeout=timeout)
+            # An append ignores a trailing slash, which would put its key outside the prefix.
+            line = f"{self.name}/-" if self.name.endswith("/") else self.name
+            await self._kv.append(line, "", timeout=timeout)
         else:
             await self._kv.put(f"{self.name}/{by}", "", timeout=timeout)
 
