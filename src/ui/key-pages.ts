@@ -1,6 +1,6 @@
 /** Reads a page of keys, optionally without the keys of lock requests. */
-import { lockOfKey, type WireResultOf } from "holdfast-protocol";
-import { shown, type Text } from "./words.js";
+import type { WireResultOf } from "holdfast-protocol";
+import type { Text } from "./words.js";
 
 type Range = Pick<WireResultOf<"kv.range">, "records" | "more">;
 export type ListedKey = Range["records"][number];
@@ -18,9 +18,7 @@ const BATCH = 1_000;
 /** An open tab keeps repeating the read, so a page stops after this many lock keys. */
 const MAX_HIDDEN = 10_000;
 
-const isLockKey = ({ key, createRevision, lease }: ListedKey): boolean =>
-  lockOfKey(shown(key), createRevision, lease) !== null;
-
+/** `read` must request `markLocks`. */
 export async function readKeyPage(
   read: (after: Text | undefined, limit: number) => Promise<Range>,
   after: Text | undefined,
@@ -32,7 +30,7 @@ export async function readKeyPage(
   for (;;) {
     const range = await read(last, hidden === 0 ? PAGE + 1 : BATCH);
     for (const record of range.records) {
-      const isHidden = !showsLocks && isLockKey(record);
+      const isHidden = !showsLocks && record.lock !== undefined;
       const isFull = isHidden ? hidden === MAX_HIDDEN : records.length === PAGE;
       if (isFull) return { records, hidden, next: last };
       if (isHidden) hidden++;

@@ -5,7 +5,10 @@ import { type ListedKey, readKeyPage } from "../../src/ui/key-pages.js";
 const digits = (count: number): string => String(count).padStart(20, "0");
 const plain = (key: string): ListedKey => ({ key, createRevision: 7, modRevision: 7, version: 1 });
 const leased = (key: string): ListedKey => ({ ...plain(key), lease: "7a3f" });
-const lock = (at: number): ListedKey => leased(`lock/${digits(at)}/${digits(7)}`);
+const lock = (at: number): ListedKey => ({
+  ...leased(`lock/${digits(at)}/${digits(7)}`),
+  lock: `lock/${digits(at)}`,
+});
 
 const reader = (keys: readonly ListedKey[]) => async (after: unknown, limit: number) => {
   const from = keys.findIndex(({ key }) => key === after) + 1;
@@ -13,8 +16,8 @@ const reader = (keys: readonly ListedKey[]) => async (after: unknown, limit: num
 };
 
 test("only the keys of lock requests are hidden", async () => {
-  const data = [plain(`a/${digits(7)}`), leased(`b/${digits(8)}`), leased("7a3f")];
-  const read = reader([...data, lock(1), leased("etcd/7a3f")]);
+  const data = [plain(`a/${digits(7)}`), leased(`b/${digits(7)}`), leased("7a3f")];
+  const read = reader([...data, lock(1), { ...leased("etcd/7a3f"), lock: "etcd" }]);
   expect(await readKeyPage(read, undefined, false)).toEqual({ records: data, hidden: 2 });
   expect((await readKeyPage(read, undefined, true)).records).toHaveLength(5);
 });

@@ -4,7 +4,6 @@ import { decodeText } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
 import { split, withOptionsLast } from "../../src/cli/command-line.js";
 import { cut } from "../../src/cli/frame/output/table.js";
-import { lockOf } from "../../src/cli/kv/lock-requests.js";
 
 const words = (text: string): readonly string[] => text.split(" ").filter(word => word !== "");
 
@@ -53,17 +52,6 @@ describe("text from a file", () => {
     const replaced = Buffer.concat([Buffer.from("\ufffd é "), Buffer.from([0xff])]);
     expect(() => decodeText(replaced)).toThrow("byte 0xff at offset 7");
   });
-});
-
-test("a key that is a lock request is distinguished from data", () => {
-  const digits = "00000000000000000042";
-  const at = (key: string, lease?: string) =>
-    lockOf({ key, createRevision: 42, ...(lease === undefined ? {} : { lease }) });
-  expect(at(`jobs/7/${digits}`, "ab1")).toBe("jobs/7");
-  expect(at("jobs/7/ab1", "ab1")).toBe("jobs/7");
-  expect(at(`log/${digits}`)).toBeNull();
-  expect(at("log/00000000000000000041", "ab1")).toBeNull();
-  expect(at(digits, "ab1")).toBeNull();
 });
 
 test("a long value is cut to the terminal's width, and complete without a terminal", () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { connect } from "holdfast-client";
 import { LIMITS } from "holdfast-protocol";
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { deleteBelow } from "../../src/cli/kv/delete-below.js";
+import { deleteInSteps } from "../../src/cli/kv/delete-below.js";
 import { endAll, Holdfast, holdfast } from "./cli/holdfast.js";
 import { Terminal, typed } from "./cli/terminal.js";
 import { Cluster } from "./harness/cluster.js";
@@ -60,8 +60,14 @@ describe("deleting below a prefix", () => {
       code: 1,
       out: '{"deleted":0,"locksKept":["jobs/42"]}\n',
     });
+    expect((await run("del", "jobs/", "--prefix")).err).toMatch(/^holdfast: kept 1 lock .*\n$/);
     expect(await run("del", "jobs/", "--prefix", "--locks")).toMatchObject({ code: 0 });
     expect((await job.ended).code).toBe(121);
+  });
+
+  test("deletes sequenced keys that have their own TTL", async () => {
+    await post("/v1/kv/append", { prefix: "line", value: "", ttlMs: 60_000 });
+    expect(await run("del", "line/", "--prefix")).toMatchObject({ out: "deleted\n", err: "" });
   });
 
   test("prints a command that restores the keys, except leased and rewritten keys", async () => {
@@ -112,19 +118,21 @@ describe("deleting below a prefix", () => {
     await post("/v1/kv/delete", { prefix: "pages/" });
   });
 
-  test("in steps leaves the keys that were created after it began", async () => {
+  test("in steps leaves locks and the keys that were created after it began", async () => {
     const put = (step: number) =>
       Array.from({ length: 128 }, (_, at) => ({ put: { key: `late/${step}-${at}`, value: "" } }));
     for (let step = 0; step < 9; step++) await post("/v1/kv/txn", { success: put(step) });
     await run("put", "late/leased", "x", "--ttl", "1h");
+    await post("/v1/kv/append", { prefix: "late/line", value: "", ttlMs: 60_000 });
+    await post("/v1/lock/acquire", { name: "late/lock", ttlMs: 60_000 });
     const client = connect({ endpoints: cluster.endpoints });
     onTestFinished(() => client.close());
     // The client sends this write before the first step, and so before it reads the second page.
     const onSteps = () => void client.kv.put("late/new", "x");
-    expect((await deleteBelow(client, { prefix: "late/", locks: false, onSteps })).deleted).toBe(
-      1_153,
-    );
+    const what = { prefix: "late/", locks: false, guard: {}, onSteps };
+    expect(await deleteInSteps(client, what)).toMatchObject({ deleted: 1_154, lockKeysKept: 1 });
     expect((await post("/v1/kv/range", { prefix: "late/" })).records).toMatchObject([
+      { key: expect.stringMatching(/^late\/lock\//) },
       { key: "late/new" },
     ]);
   });

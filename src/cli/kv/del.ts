@@ -2,12 +2,13 @@
  * `del` deletes a key, or all keys with a prefix. The keys of locks are deleted only if --locks is
  * given.
  */
+import { HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { endpointsOption, nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { type Deleted, deleteBelow } from "./delete-below.js";
+import { type Deleted, deleteBelow, keyPages } from "./delete-below.js";
 import {
   type Conditions,
   explainFailedCondition,
@@ -30,7 +31,7 @@ Locks, elections and job runs are stored as keys too. --prefix and --all skip
 them unless you add --locks, in which case the holders lose their locks and
 holdfast lock stops its CMD.
 The deletion takes several steps instead of being atomic if there are more than
-100,000 keys, or more than 128 keys of which some have a lease or a TTL.`;
+100,000 keys.`;
 
 /** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
@@ -99,7 +100,22 @@ async function deleteOne(
   return deleted > 0 ? EXIT.done : EXIT.negative;
 }
 
+/** Returns no names if they cannot be read, because the deletion itself has succeeded. */
+async function locksBelow({ client }: Context, prefix: string): Promise<string[]> {
+  const names = new Set<string>();
+  try {
+    for await (const { records } of keyPages(client, prefix))
+      for (const { lock } of records)
+        if (lock !== undefined) names.add(Buffer.from(lock).toString());
+  } catch (error) {
+    if (error instanceof HoldfastError) return [];
+    throw error;
+  }
+  return [...names];
+}
+
 function keptText(kept: readonly string[]): string {
+  if (kept.length === 0) return "kept the keys of locks; use --locks to delete locks too";
   const names = kept.slice(0, SHOWN).map(printable).join(", ");
   const more = kept.length > SHOWN ? `, and ${kept.length - SHOWN} more` : "";
   const locks = kept.length === 1 ? "1 lock" : `${kept.length} locks`;
@@ -116,14 +132,16 @@ async function deleteMany(
   const result = await deleteBelow(client, {
     prefix,
     locks: options.locks === true,
-    ...(heldBy === undefined ? {} : { heldBy }),
+    guard: heldBy === undefined ? {} : { heldBy },
     onSteps: () => say("deleting in several steps, not atomically"),
   });
-  const { deleted, kept } = result;
-  if (json) printJson({ deleted, ...(kept.length > 0 ? { locksKept: kept } : {}) });
+  const { deleted, lockKeysKept } = result;
+  const kept = lockKeysKept > 0 ? await locksBelow(context, prefix) : null;
+  if (json) printJson({ deleted, ...(kept === null ? {} : { locksKept: kept }) });
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
-  else say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
-  if (kept.length > 0) say(keptText(kept));
+  else if (kept === null)
+    say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
+  if (kept !== null) say(keptText(kept));
   if (deleted > 0 && showsUndo(context))
     say(await undoTextOfMany(context, prefix, result, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;

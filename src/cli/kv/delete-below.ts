@@ -1,26 +1,13 @@
-/**
- * Deletes all keys with a prefix, except the keys of locks. One request is enough if none of the
- * keys has a lease and there are not too many keys. Otherwise the keys are deleted individually, in
- * batched transactions. Keys that are created in the meantime, including lock requests, remain as
- * they would after an atomic deletion.
- */
+/** Deletes all keys with a prefix, in several steps if one request cannot delete them all. */
 import { type Client, HoldfastError } from "holdfast-client";
-import type { WireParamsOf } from "holdfast-protocol";
+import { LIMITS, type WireResultOf } from "holdfast-protocol";
 import type { Conditions } from "./guards.js";
-import { lockOf } from "./lock-requests.js";
-
-type Key = WireParamsOf<"kv.put">["key"];
-
-/** The maximum number of operations that the protocol allows in one transaction. */
-const STEPS = 128;
-/** How many transactions run at the same time. */
-const AT_ONCE = 8;
 
 export interface DeleteBelow {
   readonly prefix: string;
   /** Whether to delete locks too. */
   readonly locks: boolean;
-  readonly heldBy?: Conditions["heldBy"];
+  readonly guard: Pick<Conditions, "heldBy">;
   /** Called if the deletion needs several transactions. */
   onSteps(): void;
 }
@@ -29,103 +16,74 @@ export interface Deleted {
   readonly deleted: number;
   /** The last revision before the deletion began. */
   readonly before: number;
-  /** The names of locks that were not deleted. */
-  readonly kept: readonly string[];
+  readonly lockKeysKept: number;
 }
 
-/**
- * Deletes the keys in one request. Returns null if there are too many keys, or if some keys have a
- * lease and might therefore belong to locks.
- */
-async function atOnce(client: Client, what: DeleteBelow): Promise<Deleted | null> {
-  const { prefix, locks, heldBy } = what;
-  const guard = heldBy === undefined ? {} : { heldBy };
+/** The keys of one page are deleted by eight concurrent transactions. */
+const PAGE = 8 * LIMITS.txnOperations;
+
+/** Pages use the current revision, because the deletes can push a fixed one out of the history. */
+export async function* keyPages(
+  client: Client,
+  prefix: string,
+): AsyncIterable<WireResultOf<"kv.range">> {
+  const range = { prefix, keysOnly: true, markLocks: true, limit: PAGE };
+  for (let place = {}; ; ) {
+    const page = await client.call("kv.range", { ...range, ...place });
+    yield page;
+    if (!page.more) return;
+    place = { after: page.records.at(-1)?.key };
+  }
+}
+
+/** Keys that are created in the meantime remain, because `undelete` could not restore them. */
+export async function deleteInSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
+  let [deleted, before, lockKeysKept] = [0, 0, 0];
   try {
-    if (locks) {
-      const { deleted, revision } = await client.call("kv.delete", { prefix, ...guard });
-      return { deleted, before: revision - 1, kept: [] };
+    for await (const { records, revision } of keyPages(client, what.prefix)) {
+      if (before === 0) what.onSteps();
+      before ||= revision;
+      const wanted = records.filter(({ lock }) => what.locks || lock === undefined);
+      lockKeysKept += records.length - wanted.length;
+      const steps = wanted
+        .filter(({ createRevision }) => createRevision <= before)
+        .map(({ key }) => ({ delete: { key } }));
+      const sent: Promise<WireResultOf<"kv.txn">>[] = [];
+      while (steps.length > 0)
+        sent.push(client.kv.txn({ success: steps.splice(0, LIMITS.txnOperations), ...what.guard }));
+      for (const { results } of await Promise.all(sent))
+        for (const step of results) deleted += "delete" in step ? step.delete.deleted : 0;
     }
-    const { succeeded, results, revision } = await client.call("kv.txn", {
-      compare: [{ target: "lease", prefix, op: "=", lease: "0" }],
-      success: [{ delete: { prefix } }],
-      ...guard,
-    });
-    const [first] = results;
-    if (!succeeded || first === undefined || !("delete" in first)) return null;
-    return { deleted: first.delete.deleted, before: revision - 1, kept: [] };
   } catch (error) {
-    if (error instanceof HoldfastError && error.code === "TOO_MANY_KEYS") return null;
-    throw error;
+    if (!(error instanceof HoldfastError) || deleted === 0) throw error;
+    throw reworded(
+      error,
+      `${error.message} (${deleted} keys were deleted before that; the rest remain)`,
+    );
   }
+  return { deleted, before, lockKeysKept };
 }
 
-async function deleteKeys(
-  client: Client,
-  keys: readonly Key[],
-  heldBy: Conditions["heldBy"],
-): Promise<number> {
-  const { results } = await client.call("kv.txn", {
-    success: keys.map(key => ({ delete: { key } })),
-    ...(heldBy === undefined ? {} : { heldBy }),
-  });
-  return results.reduce((sum, one) => sum + ("delete" in one ? one.delete.deleted : 0), 0);
-}
-
-/**
- * Runs the transactions concurrently, because deleting a million keys would otherwise take minutes.
- */
-async function deleteAll(
-  client: Client,
-  keys: readonly Key[],
-  heldBy: Conditions["heldBy"],
-): Promise<number> {
-  const parts = Array.from({ length: Math.ceil(keys.length / STEPS) }, (_, at) =>
-    keys.slice(at * STEPS, (at + 1) * STEPS),
-  );
-  const counts = await Promise.all(parts.map(part => deleteKeys(client, part, heldBy)));
-  return counts.reduce((sum, count) => sum + count, 0);
-}
-
-/** Extends the error message with the number of keys that have already been deleted. */
-function withCount(error: unknown, deleted: number): unknown {
-  if (!(error instanceof HoldfastError) || deleted === 0) return error;
-  const { code, details, retryable, outcome } = error;
-  const message = `${error.message} (${deleted} keys were deleted before that; the rest remain)`;
-  return new HoldfastError({ code, message, details, retryable, outcome, cause: error });
-}
-
-async function inSteps(client: Client, what: DeleteBelow): Promise<Deleted> {
-  const { prefix, locks, heldBy } = what;
-  const page = { prefix, keysOnly: true, limit: STEPS * AT_ONCE };
-  const kept = new Set<string>();
-  let deleted = 0;
-  let after: Key | undefined;
-  let before: number | undefined;
-  for (;;) {
-    try {
-      // Read each page at the current revision instead of at a fixed revision. The deletes add to
-      // the history, and could push a fixed revision out of the history before the last page is
-      // read.
-      const place = after === undefined ? {} : { after };
-      const { records, more, revision } = await client.call("kv.range", { ...page, ...place });
-      before ??= revision;
-      const began = before;
-      const lockNames = records.map(record => (locks ? null : lockOf(record)));
-      for (const name of lockNames) if (name !== null) kept.add(name);
-      // `undelete` restores only the keys that existed when the deletion began.
-      const keys = records
-        .filter(({ createRevision }, at) => lockNames[at] === null && createRevision <= began)
-        .map(record => record.key);
-      if (after === undefined && (more || keys.length > STEPS)) what.onSteps();
-      if (keys.length > 0) deleted += await deleteAll(client, keys, heldBy);
-      after = records.at(-1)?.key;
-      if (!more || after === undefined) return { deleted, before, kept: [...kept] };
-    } catch (error) {
-      throw withCount(error, deleted);
-    }
-  }
+function reworded(cause: HoldfastError, message: string): HoldfastError {
+  const { code, details, retryable, outcome } = cause;
+  return new HoldfastError({ code, message, details, retryable, outcome, cause });
 }
 
 export async function deleteBelow(client: Client, what: DeleteBelow): Promise<Deleted> {
-  return (await atOnce(client, what)) ?? inSteps(client, what);
+  const { prefix, locks, guard } = what;
+  try {
+    // `locks` is sent even if it is false, so that a node that would end locks rejects the request.
+    const result = await client.call("kv.delete", { prefix, locks, ...guard });
+    const { deleted, revision, lockKeysKept = 0 } = result;
+    return { deleted, before: revision - 1, lockKeysKept };
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    if (error.code === "TOO_MANY_KEYS") return deleteInSteps(client, what);
+    if (error.code !== "UNKNOWN_FIELD") throw error;
+    throw reworded(
+      error,
+      "the node is older than this command and cannot keep locks while deleting a prefix; " +
+        "nothing was deleted, so upgrade the node or use the command of the node's release",
+    );
+  }
 }

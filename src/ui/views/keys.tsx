@@ -67,7 +67,7 @@ interface PageProps {
 
 function Page({ prefix, showsLocks, pages, turn }: PageProps) {
   const { result, error } = useRepeated(null, signal => {
-    const range = { prefix, keysOnly: true, consistency: "serializable" } as const;
+    const range = { prefix, keysOnly: true, markLocks: true, consistency: "serializable" } as const;
     const read = (after: Text | undefined, limit: number) =>
       hf().call("kv.range", { ...range, limit, ...(after && { after }) }, { signal });
     return readKeyPage(read, pages.at(-1), showsLocks);
