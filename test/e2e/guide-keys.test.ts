@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { pathOf } from "../../scripts/test/programs.js";
 import { Cluster } from "./harness/cluster.js";
 import { blocksOf } from "./harness/page-files.js";
+import { restoreQuietly } from "./harness/restore.js";
 import { openShell } from "./harness/shell.js";
 import { until } from "./harness/until.js";
 
@@ -117,4 +118,18 @@ test("the README's requests have the responses that it shows", async () => {
   expect(exchanges).toHaveLength(2);
   for (const [, command, response] of exchanges)
     expect(shapeOf(await type(`${command} -s | jq -c .\n`))).toBe(shapeOf(`${response}\n<exit 0>`));
+});
+
+test("no recipe works in the quiet time of a restore", async () => {
+  const endQuietTime = await restoreQuietly(cluster);
+  const type = await shell();
+  for (const [, block] of blocksFor("lock")) expect(await type(block)).not.toContain("working");
+  // The script's first pause stands for its wait.
+  for (const [, block] of blocksFor("line"))
+    expect(await type(block.replace("sleep 1", "echo waits; break"))).toMatch(
+      /^(?!.*working).*waits/s,
+    );
+  await endQuietTime();
+  for (const [, block] of [...blocksFor("lock"), ...blocksFor("line")])
+    expect(await type(block)).toContain("working");
 });
