@@ -253,6 +253,14 @@ describe("yield", () => {
     await Promise.all([second.ended, third.ended]);
   });
 
+  test.each(["yield", "break"])("%s points to who if the name is a key", async command => {
+    await post("/v1/kv/put", { key: "cas/report", value: "web1", ttlMs: 60_000 });
+    expect(await run(command, "cas/report", "--reason", "stuck")).toMatchObject({
+      code: 1,
+      err: "holdfast: cas/report is a key, not a held lock; see holdfast who cas/report\n",
+    });
+  });
+
   test("is 1 if the lock is free, and 4 if no request with that key waits", async () => {
     const free = await run("yield", "yield/never", ...BY_OPS);
     expect(free).toMatchObject({ code: 1, out: "" });

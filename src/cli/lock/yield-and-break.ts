@@ -6,6 +6,7 @@ import { type CommonOptions, type Context, withContext } from "../frame/context.
 import { EXIT } from "../frame/output/exit-codes.js";
 import { holderName, isInLockDelay } from "../frame/output/holders.js";
 import { nameArgument } from "../frame/output/name-argument.js";
+import { keySections } from "../frame/output/related-keys.js";
 import { printable } from "../frame/output/table.js";
 import { defaultAsker } from "../frame/owner.js";
 import { action, clusterCommand, graceMs, wholeNumber } from "../frame/program.js";
@@ -41,9 +42,18 @@ const askCommand = (name: string, description: string): Command =>
     .argument("<name>")
     .option("--owner <text>", "your name, shown to the holder (default user@host)");
 
-function nobodyHolds({ json, say, printJson }: Context, name: string): number {
+/** The name may still be in use by a lock that a program has built from keys. */
+async function nobodyHolds(context: Context, name: string): Promise<number> {
+  const { client, json, say, printJson } = context;
   if (json) printJson({ name, asked: [] });
-  say(`${printable(name)} is not held`);
+  // The advice must not change the command's result.
+  const found = await client.call("lock.inspect", { name }).catch(() => null);
+  const [keys] = keySections(found?.relatedKeys);
+  say(
+    keys === undefined
+      ? `${printable(name)} is not held`
+      : `${keys.heading}, not a held lock; see holdfast who ${nameArgument(name)}`,
+  );
   return EXIT.negative;
 }
 
@@ -235,7 +245,7 @@ async function breakGrant(context: Context, name: string, options: BreakOptions)
   const { key } = options;
   const token = options.token ?? holder?.token;
   if (token === undefined && key === undefined) {
-    const exitCode = nobodyHolds(context, name);
+    const exitCode = await nobodyHolds(context, name);
     await adviseOfJob(context, name, "is a scheduled job");
     return exitCode;
   }
