@@ -1,5 +1,9 @@
 /** What each client receives when a node stops during its call. */
+import { once } from "node:events";
+import { request } from "node:http";
 import { connect } from "node:net";
+import { json } from "node:stream/consumers";
+import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { nodeClock } from "../../src/server/ports/index.js";
 import type { FakeCall } from "./fake-coordinator.js";
@@ -76,6 +80,23 @@ describe("while a node stops", () => {
     expect(shown(await answer)).toEqual(REFUSED);
     await stopped;
     expect([call.cancelled, call.connection.closed]).toEqual([false, "kept"]);
+  });
+
+  test("a wait with an Idempotency-Key is not answered again during its response", async () => {
+    await node.stop();
+    const warnings: string[] = [];
+    const logger = pino({ level: "warn" }, { write: line => void warnings.push(line) });
+    node = await startNode({ clock, logger });
+    // The response exceeds the buffers of the sockets, so it is in progress until it is read.
+    const value = "x".repeat(16_000_000);
+    node.coordinator.scripts["lock.acquire"] = call => call.succeed({ value });
+    const options = { method: "POST", headers: { "idempotency-key": "7f3c" } };
+    const sent = request(`${node.url}/v1/lock/acquire`, options).end(WAIT.body);
+    const [response] = await once(sent, "response");
+    const stopped = node.stop();
+    expect(await json(response)).toEqual({ value });
+    await stopped;
+    expect(warnings).toEqual([]);
   });
 
   test("a wait without an outcome in time has an unknown outcome", async () => {
