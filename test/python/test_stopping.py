@@ -33,7 +33,7 @@ def test_a_failed_block_has_released_its_lock_and_has_not_lost_it(holdfast):
         held.on_lost(losses.append)
         raise KeyError
     assert in_another_thread(lambda: (held.lost, held.is_held, held.loss)) == (True, False, None)
-    with pytest.raises(LockLost, match="released"):
+    with pytest.raises(LockLost, match="has failed"):
         in_another_thread(held.check)
     assert (losses, holdfast.lock("x").locked()) == ([], False)
 
