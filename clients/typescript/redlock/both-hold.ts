@@ -64,6 +64,10 @@ export class BothHold<L extends RedisLock> implements Hold {
     return this.#loss.signal;
   }
 
+  abort(reason: Error): void {
+    this.#loss.abort(reason);
+  }
+
   lapseAfter(durationMs: number): void {
     this.#isKept = false;
     clearTimeout(this.#extension);

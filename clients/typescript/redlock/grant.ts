@@ -111,6 +111,10 @@ class Grant implements Hold {
     return this.#loss.signal;
   }
 
+  abort(reason: Error): void {
+    this.#loss.abort(reason);
+  }
+
   lapseAfter(durationMs: number): void {
     this.#lapseAt(performance.now() + durationMs);
   }

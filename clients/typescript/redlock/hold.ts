@@ -17,6 +17,8 @@ export interface Hold {
   readonly expiration: number;
   /** Fires when the lock is lost or expires, but not when it is released. */
   readonly signal: RedlockAbortSignal;
+  /** Fires the signal although the lock is still held. */
+  abort(reason: Error): void;
   /** Makes the lock expire `durationMs` from now. */
   lapseAfter(durationMs: number): void;
   /**

@@ -4,6 +4,7 @@
  * locks and keeps them alive.
  */
 import { EventEmitter } from "node:events";
+import { FunctionFailed } from "../core/index.js";
 import { ExecutionError } from "./errors.js";
 import type { Hold, Taker } from "./hold.js";
 import { Lock } from "./lock.js";
@@ -96,10 +97,11 @@ export abstract class Locker extends EventEmitter {
    * its `reason`. If renewal fails, the signal fires before any other client can acquire the lock.
    * The lead time is `automaticExtensionThreshold` or a fifth of the duration, whichever is less.
    *
-   * If the routine throws, its exception is rethrown whether or not the release succeeds. Otherwise
-   * the call returns the routine's result, or rejects with the `ExecutionError` if the lock was
-   * lost. A failed release is reported by the "error" event. If the lock cannot be acquired, the
-   * call fails with the same errors as `acquire`.
+   * If the routine throws, the signal fires with a `FunctionFailed` before the release, and the
+   * exception is rethrown whether or not the release succeeds. Otherwise the call returns the
+   * routine's result, or rejects with the `ExecutionError` if the lock was lost. A failed release is
+   * reported by the "error" event. If the lock cannot be acquired, the call fails with the same
+   * errors as `acquire`.
    */
   using<T>(resources: readonly string[], duration: number, routine: Routine<T>): Promise<T>;
   using<T>(
@@ -132,6 +134,8 @@ export abstract class Locker extends EventEmitter {
     try {
       result = await routine(signal, { lock });
     } catch (error) {
+      // The routine's other tasks must stop before the next holder starts.
+      hold.abort(new FunctionFailed(lock.resources.join(", "), error));
       await giveBack();
       throw error;
     }

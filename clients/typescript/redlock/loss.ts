@@ -1,5 +1,5 @@
 /**
- * The abort signal of a lock. The signal fires once, with an `ExecutionError` as both its `reason`
+ * The abort signal of a lock. The signal fires once, with the same error as both its `reason`
  * and its `error`.
  */
 import { ExecutionError } from "./errors.js";
@@ -22,9 +22,14 @@ export class Loss {
     if (this.#error !== null) return this.#error;
     const error = new ExecutionError(message, [], cause);
     this.#error = error;
-    // Set `error` before the listeners run.
-    this.signal.error = error;
-    this.#controller.abort(error);
+    this.abort(error);
     return error;
+  }
+
+  /** Fires the signal without declaring the lock lost. */
+  abort(reason: Error): void {
+    // Set `error` before the listeners run.
+    this.signal.error ??= reason;
+    this.#controller.abort(reason);
   }
 }

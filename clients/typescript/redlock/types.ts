@@ -49,7 +49,10 @@ export interface ExecutionResult {
   readonly attempts: Attempts;
 }
 
-/** Aborted when the lock is lost, with the same `ExecutionError` as its `error` and `reason`. */
+/**
+ * Aborted when the lock is lost, with the same `ExecutionError` as its `error` and `reason`. If the
+ * routine of `using` throws, both are a `FunctionFailed`.
+ */
 export type RedlockAbortSignal = AbortSignal & { error?: Error };
 
 export interface UsingContext {
