@@ -83,7 +83,7 @@ test.for(rowsOf<Exclude<Worker, "partition">>({ item: "queue.nack return", run: 
 describe("after the drain time", () => {
   test.for(
     rowsOf<Worker>({
-      partition: "lease.revoke, resolved",
+      partition: "lock.release, lease.revoke",
       item: "queue.nack return, onError AbortError, lease.revoke, resolved",
       run: "lock.release, lease.revoke, resolved",
     }),
@@ -99,19 +99,19 @@ describe("after the drain time", () => {
 
   test.for(
     rowsOf<Worker>({
-      partition: "lock.release | stuck, onError StuckError, lease.revoke, rejected StuckError | ",
+      partition: "stuck, onError StuckError, rejected StuckError |  | lock.release, lease.revoke",
       item:
         "told AbortError | stuck, onError StuckError, resolved | " +
         "queue.nack return, onError AbortError, lease.revoke",
       run: "told AbortError | stuck, onError StuckError, resolved | lock.release, lease.revoke",
     }),
-  )("%s: a function that continues keeps an item or run, but no partition", async row => {
+  )("%s: a function that continues keeps its work", async row => {
     const [kind, trace] = row;
     const work = await RunningWork.start(kind);
     work.stop.abort();
     await work.after(DRAIN_MS - 1);
     const steps = [await work.after(1), await work.after(20 * MARGIN_MS)];
-    expect(work.hold.lossSignal?.aborted ?? false).toBe(kind === "partition");
+    expect(work.hold.lossSignal?.aborted ?? false).toBe(false);
     work.finish();
     expect([...steps, await work.after(0)].join(" | ")).toBe(trace);
   });

@@ -91,9 +91,9 @@ describe("after the cluster has taken the work away", () => {
     work.takeAway();
     await work.after(MARGIN_MS - 1);
     const isPartition = kind === "partition";
-    expect(await work.after(1)).toBe(stuck(kind) + (isPartition ? ", lock.release" : ""));
+    expect(await work.after(1)).toBe(stuck(kind));
     expect(await work.after(29_999)).toBe("");
-    const gaveUp = "partition.leave, lease.revoke, rejected StuckError";
+    const gaveUp = "partition.leave, rejected StuckError";
     expect(await work.after(1)).toBe(isPartition ? gaveUp : "");
   });
 

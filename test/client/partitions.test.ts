@@ -28,7 +28,7 @@ test("the pause before a restart doubles up to 30 s, and each failure is reporte
   }
 });
 
-test("a function can write during a hand-over, and loses its lock after the grace period", async () => {
+test("a stuck function can write, and keeps its partition until its client closes", async () => {
   const t = await begin({ nodes: 1 });
   const hf = t.connect({ quiet: true });
   const stop = new AbortController();
@@ -39,17 +39,69 @@ test("a function can write during a hand-over, and loses its lock after the grac
   const options = { signal: stop.signal, onError: (error: unknown) => errors.push(error) };
   const failure = set.work(hang, options).catch(error => error);
   await t.advance(500);
-  void set.work(partition => owners.push(partition) && untilTold(partition));
+  const next = t.connect().partitions("s", { count: 1 });
+  void next.work(partition => owners.push(partition) && untilTold(partition));
   stop.abort();
   await t.advance(29_000);
   const [first] = owners as [Partition];
   expect(first.signal.reason).toBeInstanceOf(HandOverAsked);
+  expect(errors).toEqual([]);
+  await t.advance(1500);
+  expect(errors).toEqual([expect.any(StuckError)]);
+  expect(await t.until(failure)).toBeInstanceOf(StuckError);
+  await t.advance(120_000);
   expect([owners.length, first.lossSignal.aborted]).toEqual([1, false]);
   await t.until(hf.kv.put("position", "1", { heldBy: first }));
-  await t.advance(1500);
+  await t.until(hf.close());
+  await t.advance(500);
   expect([owners.length, first.lossSignal.aborted]).toEqual([2, true]);
+});
+
+test("a worker that fails has released the partitions whose functions have returned", async () => {
+  const t = await begin({ nodes: 1 });
+  const hf = t.connect({ quiet: true, ttlMs: 15_000 });
+  const hangIfMoved = async (partition: Partition): Promise<void> => {
+    await untilTold(partition).catch(() => {});
+    if (partition.signal.reason.reason === "moved") await new Promise(() => {});
+  };
+  const failure = hf
+    .partitions("s", { count: 2, settleMs: 0 })
+    .work(hangIfMoved, { onError: () => {} })
+    .catch(error => {
+      t.pause(hf); // The process exits.
+      return error;
+    });
+  await t.advance(500);
+  const started: number[] = [];
+  const next = t.connect().partitions("s", { count: 2 });
+  void next.work(partition => started.push(partition.index) && untilTold(partition));
+  await t.advance(59_000);
+  expect(started).toEqual([]);
+  await t.advance(3000);
   expect(await t.until(failure)).toBeInstanceOf(StuckError);
-  expect(errors).toEqual([expect.any(StuckError)]);
+  expect(started).toHaveLength(1);
+  t.resume(hf);
+});
+
+test("a function that returns within its margin is not stuck, even without a grace period", async () => {
+  const t = await begin({ nodes: 1 });
+  const stop = new AbortController();
+  let finish = (): void => {};
+  const work = t
+    .connect({ ttlMs: 15_000 })
+    .partitions("s", { count: 1 })
+    .work(
+      () =>
+        new Promise<void>(resolve => {
+          finish = resolve;
+        }),
+      { signal: stop.signal, graceMs: 0 },
+    );
+  await t.advance(500);
+  stop.abort();
+  await t.advance(2900);
+  finish();
+  await t.until(work);
 });
 
 test("a lost lease is logged once, and the worker gets its partitions back", async () => {

@@ -125,6 +125,7 @@ export const RARE = {
   "a requested time ran": "a worker claims a past time that an operator has requested",
   "a run was stopped": "its claim ends, and it gets no further attempt",
   "runs of a job overlapped": "the job's definition allows that",
+  "a partition's function was stuck": "it outlasts the grace period, and keeps its lock",
   "a partition was handed over": "its function stops while the lock is still held",
   "a mute was removed before it expired": "the finding counts again",
   "a usual hold time was learned": "a lock was held twice for at least a second",

@@ -1,11 +1,11 @@
 /**
  * A workload: the client's partition workers share one set, and are stopped and replaced at random.
  *
- * Exclusion: a function's grant is held until the function returns or is told of a loss, and a
- * worker never runs two functions for one partition. Balance: in the liveness phase, the
- * shares become even, and every partition runs on the worker to which it is assigned.
+ * Exclusion: a function's grant is held until the function returns or is told of a loss, even if the
+ * function is stuck, and a worker never runs two functions for one partition. Balance: in the
+ * liveness phase, the shares become even, and every partition runs on the worker to which it is assigned.
  */
-import type { Partition } from "../../clients/typescript/core/index.js";
+import { type Partition, StuckError } from "../../clients/typescript/core/index.js";
 import { inspectPartitions } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";
 import { sometimes } from "./coverage.js";
@@ -14,10 +14,12 @@ import { TAKING, tolerate, type Work, type Workload } from "./work.js";
 
 const NAME = "shards";
 const SET = { count: 7, settleMs: 400 };
+const GRACE_MS = 2000;
 
 export const partitionWorkers: Workload = async (me, work) => {
   const running = new Set<number>();
   const onError = (error: unknown): void => {
+    if (error instanceof StuckError) sometimes("a partition's function was stuck");
     if (error instanceof Violation) me.cluster.failure ??= error;
   };
   let stop = new AbortController();
@@ -27,8 +29,14 @@ export const partitionWorkers: Workload = async (me, work) => {
       stop = new AbortController();
       await me.client
         .partitions(NAME, SET)
-        .work(partition => follow(partition, running, me, work), { signal: stop.signal, onError })
-        .catch(error => tolerate(error, work, null, me, TAKING));
+        .work(partition => follow(partition, running, me, work), {
+          signal: stop.signal,
+          graceMs: GRACE_MS,
+          onError,
+        })
+        .catch(error => error instanceof StuckError || tolerate(error, work, null, me, TAKING));
+      // A worker fails without waiting for its stuck functions.
+      while (running.size > 0) await me.sleep(100);
       await me.sleep(50 + me.random.below(600));
     }
   };
@@ -65,6 +73,7 @@ async function follow(
     await me.sleep(1 + me.random.below(300));
     if (before !== null) fenced.write(token, before + 1);
   }
+  if (!work.isOver() && me.random.below(8) === 0) await me.sleep(GRACE_MS + 1000);
   if (!partition.lossSignal.aborted) sometimes("a partition was handed over");
   forget();
   running.delete(index);

@@ -98,10 +98,10 @@
     - { request: release, op: lock.release }
     - { untold: worker, event: run }
 
-- name: a partition is released after the grace period, and its stuck function fails the stop
-  why: a hanging function must block neither the next owner nor a shutdown
+- name: a stuck function fails the stop, and keeps its partition until it returns
+  why: a hanging function must not block a shutdown, and must not work beside the next owner
   client: { ttlMs: 300000, marginMs: 1000 }
-  hold: [partition.observe, lock.acquire, lock.release]
+  hold: [partition.observe, lock.acquire, lock.release, lease.revoke]
   steps:
     - { call: worker, do: own, set: s, count: 8, graceMs: 100 }
     - { request: shares, op: partition.observe }
@@ -111,9 +111,29 @@
     - { answer: first, token: 7 }
     - { told: worker, event: run, token: 7 }
     - { call: stop, do: drain, of: worker }
-    - { request: release, op: lock.release }
-    - { answer: release }
     - { result: worker, error: STUCK }
+    - { untold: lock.release }
+    - { untold: lease.revoke }
+    - { call: returns, do: finish, of: worker }
+    - { request: release, op: [lock.release, lease.revoke] }
+
+- name: a moved partition stays locked after the grace period
+  why: the next owner would otherwise work beside a slow function
+  client: { ttlMs: 300000, marginMs: 1000 }
+  hold: [partition.observe, lock.acquire, lock.release]
+  steps:
+    - { call: worker, do: own, set: s, count: 8, graceMs: 100, reports: true }
+    - { request: shares, op: partition.observe }
+    - { answer: shares }
+    - { event: share, stream: shares, revision: 1, joined: true, partitions: [3] }
+    - { request: first, op: lock.acquire }
+    - { answer: first, token: 7 }
+    - { told: worker, event: run, token: 7 }
+    - { event: share, stream: shares, revision: 2, joined: true, partitions: [] }
+    - { told: worker, event: stuck }
+    - { untold: lock.release }
+    - { call: returns, do: finish, of: worker }
+    - { request: release, op: lock.release }
 
 - name: a broken partition is requested again when its function has returned
   why: the function would otherwise run twice in one process

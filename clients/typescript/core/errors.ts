@@ -191,7 +191,7 @@ export class FunctionFailed extends Error {
 }
 
 /**
- * A function is still running although its claim has ended. A worker passes this error to
+ * A function is still running although it was told to stop. A worker passes this error to
  * `onError`, and `work` rejects with it if all handlers of a queue, or any function of a partition,
  * stay stuck. Only a restart of the process can stop such a function.
  */

@@ -1,7 +1,7 @@
 /** One grant of a partition's lock: the calls of the worker's function, and the hand-over. */
 import { checkText } from "../arguments.js";
 import { afterAny, sleep } from "../base/sleep.js";
-import { FunctionFailed, HandOverAsked, LockLostError, StuckError } from "../errors.js";
+import { FunctionFailed, HandOverAsked, type LockLostError, StuckError } from "../errors.js";
 import { HeldGrant, isLossOf } from "../lock/held.js";
 import type { Cancel } from "../platform.js";
 import type { RunningFunction } from "../session/running-functions.js";
@@ -46,28 +46,28 @@ export class HeldPartition extends HeldGrant implements Partition {
     return false;
   }
 
-  /** Tells the function to stop, and releases the lock after `graceMs` at the latest. */
+  /** Tells the function to stop, and reports it as stuck if it is still running after `graceMs`. */
   handOver(reason: HandOverAsked["reason"], graceMs: number): void {
     if (this.signal.aborted) return;
-    if (this.#running?.isRunning === true)
-      this.#cancelGrace = afterAny(this.context.platform, graceMs, () => this.#endGrace());
+    const running = this.#running;
+    if (running?.isRunning === true) {
+      const withinMs = Math.max(graceMs, running.stopMs);
+      const when =
+        `${withinMs / 1000} s after its hand-over began, and no other client can take over until ` +
+        "it returns; pass its signal to the calls that it makes, or raise graceMs";
+      this.#cancelGrace = afterAny(this.context.platform, withinMs, () =>
+        running.reportStuck(when),
+      );
+    }
     this.scope(() => this.#stop.abort(new HandOverAsked(this.name, reason, graceMs)));
   }
 
   /** `close()` is a hand-over too, but it enforces its own time limit. */
   override interrupt(): void {
+    this.#cancelGrace?.();
     this.#failures.stop();
     const order = new HandOverAsked(this.name, "leaving", this.#running?.stopMs ?? 0);
     this.scope(() => this.#stop.abort(order));
-  }
-
-  #endGrace(): void {
-    const cause = "the grace period of its hand-over has ended";
-    const message = `${this.description} is no longer held: ${cause}; stop the work`;
-    this.lose(new LockLostError("expired", { message, details: { key: this.key, cause } }));
-    // `lose` has no effect if the function has released the lock itself.
-    this.#running?.startStuckTimer();
-    this.abandon();
   }
 
   /** Calls `fn` repeatedly until it is told to stop or has released the lock. Never rejects. */

@@ -37,8 +37,9 @@ export interface PartitionWorkOptions {
   /** Stops the worker, which hands over all of its partitions. */
   readonly signal?: AbortSignal;
   /**
-   * How long a function may continue during a hand-over. The partition is then released even if the
-   * function is still running. May be Infinity. Default: 30,000.
+   * How long a function may continue during a hand-over before it is reported as stuck. The
+   * partition stays locked until the function returns or the client is closed. May be Infinity.
+   * Default: 30,000.
    */
   readonly graceMs?: number;
   /** How long a crashed worker keeps its partitions. Default: the client's `ttlMs`. */

@@ -12,6 +12,7 @@ import { Stream } from "../kv/streams.js";
 import { AcquireFlow } from "../lock/acquire.js";
 import type { Cancel } from "../platform.js";
 import type { Fields } from "../request/call.js";
+import { CLOSE_WITHIN_MS } from "../session/close-leases.js";
 import type { LeaseTimes } from "../session/lease.js";
 import { SessionImpl } from "../session/session.js";
 import {
@@ -34,7 +35,6 @@ interface Settings extends PartitionWorkOptions {
 }
 
 /** One request for a partition's lock, and the work under the resulting grant. */
-/** One request for a partition's lock, and the work under the resulting grant. */
 interface Tenure {
   readonly wait: AbortController;
   held: HeldPartition | null;
@@ -50,6 +50,10 @@ export class PartitionWorker {
   readonly #tenures = new Map<number, Tenure>();
   /** The partitions whose functions are stuck, each with the timer that fails the worker. */
   readonly #stuck = new Map<number, Cancel>();
+  /** The number of releases and `partition.leave` requests that await their responses. */
+  #unconfirmed = 0;
+  /** Revokes the lease of a worker that has failed, once its stuck functions have returned. */
+  #onIdle: (() => void) | null = null;
   #isStopped = false;
   #failure: unknown = null;
   readonly #nextWarningMs = new Map<string, number>();
@@ -141,14 +145,19 @@ export class PartitionWorker {
     const leaving = new AbortController();
     // The next owners can queue for the locks while the functions are stopping.
     const patient = { signal: leaving.signal, timeoutMs: Number.POSITIVE_INFINITY };
-    if (member !== null) context.request("partition.leave", member, patient, asIs).catch(() => {});
+    if (member !== null)
+      void this.#track(context.request("partition.leave", member, patient, asIs));
     this.#setShare([], "leaving");
     await this.#life.until(
       () =>
         context.closing !== null || this.#tenures.size === (this.#isStopped ? this.#stuck.size : 0),
     );
-    await session.close();
-    leaving.abort();
+    const close = (): Promise<void> => session.close().then(() => leaving.abort());
+    if (context.closing !== null || this.#tenures.size === 0) return close();
+    // Revoking the lease now would pass on the partitions whose functions are stuck.
+    this.#onIdle = () => void close();
+    // The program may exit as soon as `work` fails.
+    await this.#life.until(() => this.#unconfirmed === 0, CLOSE_WITHIN_MS);
   }
 
   /** Requests and works on a partition for as long as it is assigned. Never rejects. */
@@ -165,12 +174,20 @@ export class PartitionWorker {
       try {
         tenure.held = await flow.acquire({ name }, { signal });
         if (isAssigned()) await this.#work(tenure.held);
-        tenure.held.abandon();
+        void this.#track(tenure.held.release());
       } catch (error) {
         if (!signal.aborted && isAssigned()) await this.#recover(error, signal);
       }
     }
     this.#tenures.delete(index);
+    if (this.#tenures.size === 0) this.#onIdle?.();
+    this.#life.notify();
+  }
+
+  async #track(request: Promise<unknown>): Promise<void> {
+    this.#unconfirmed++;
+    await request.catch(() => {});
+    this.#unconfirmed--;
     this.#life.notify();
   }
 
@@ -188,7 +205,6 @@ export class PartitionWorker {
     const onStuck = (error: StuckError, partition: Partition): void => {
       this.#report(error, partition);
       if (this.#context.closing !== null) return;
-      held.abandon();
       const fail = (): void => this.#stop(this.#stuckError());
       this.#stuck.set(held.index, this.#context.platform.after(STUCK_TTLS * times.ttlMs, fail));
       this.#life.notify();
@@ -202,8 +218,8 @@ export class PartitionWorker {
   #stuckError(): StuckError {
     const indexes = [...this.#stuck.keys()].sort((a, b) => a - b).join(", ");
     return new StuckError(
-      `functions of ${this.#settings.set.name} are stuck, although their partitions are no longer ` +
-        `held (partitions ${indexes}); restart the process`,
+      `functions of ${this.#settings.set.name} are stuck, although they were told to stop ` +
+        `(partitions ${indexes}); restart the process`,
     );
   }
 
