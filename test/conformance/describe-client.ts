@@ -15,10 +15,16 @@ const WARM_UP: Scenario = {
 
 /** Selects the scenarios whose names contain this text. */
 const only = process.env.CONFORMANCE_SCENARIO ?? "";
-const scenarios = SCENARIOS.filter(({ name }) => name.includes(only));
 
-/** `command` starts the client's driver. */
-export function describeClient(language: string, command: readonly string[]): void {
+/** `command` starts the client's driver. `absent` lists the commands of features that it lacks. */
+export function describeClient(
+  language: string,
+  command: readonly string[],
+  absent: readonly unknown[] = [],
+): void {
+  const scenarios = SCENARIOS.filter(
+    ({ name, steps }) => name.includes(only) && !steps.some(step => absent.includes(step.do)),
+  );
   describe(`the client for ${language}`, () => {
     let outcomes = new Map<Scenario, Promise<Error | null>>();
     let driver: Driver | undefined;

@@ -149,6 +149,12 @@ class Driver:
         held = self.results[command["of"]] if "of" in command else None
         await self.clients[command["client"]].kv.delete(command["key"], held_by=held)
 
+    async def do_barrier(self, command: dict[str, Any]) -> None:
+        hf, name = self.clients[command["client"]], f"{command['client']}/{command['session']}"
+        if name not in self.results:
+            self.results[name] = hf.session()
+        await hf.barrier(command["key"]).close(session=self.results[name])
+
     async def do_push(self, command: dict[str, Any]) -> None:
         queue = self.clients[command["client"]].queue(command["queue"])
         await queue.push(command["value"], group=command.get("group"), labels=command.get("labels"))
@@ -261,12 +267,9 @@ class Driver:
                 await wait(held, finished)
 
         async def linger(held: Any) -> None:
-            # The helpers of a `with` block watch `is_held`, and `lost` means only a loss there.
-            is_block = command["do"] == "guard"
-            while held.is_held if is_block else not held.lost:
+            while not held.lost:
                 await asyncio.sleep(0.01)
-            as_loss = held.lost if is_block else held.loss is not None
-            self.tell(name, event="interrupted", token=held.token, asLoss=as_loss)
+            self.tell(name, event="interrupted", token=held.token, asLoss=held.loss is not None)
 
         async def perform(held: Any) -> None:
             self.latest_grants[name] = held

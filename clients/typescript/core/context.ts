@@ -36,7 +36,7 @@ export class ClientContext {
   /** The option `finishOnClose`. */
   finishesOnClose = false;
   /** The option `abortOnFailure`. */
-  abortsOnFailure = false;
+  abortsOnFailure = true;
   /**
    * The rejections that are deferred until `close` has released all locks and leases. Null once the
    * release has finished.

@@ -194,8 +194,8 @@ export interface Held extends AsyncDisposable {
   readonly token: number;
   /**
    * Fires with a `LockLostError` when the lock is lost, or when the client can no longer be sure
-   * that it holds the lock. With the client's option `abortOnFailure`, it also fires with a
-   * `FunctionFailed` if the function that runs under the lock throws.
+   * that it holds the lock. It also fires with a `FunctionFailed` if the function that runs under
+   * the lock throws.
    */
   readonly signal: AbortSignal;
   /**

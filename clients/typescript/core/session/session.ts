@@ -14,6 +14,7 @@ import { WorkerSessions } from "../job/worker-sessions.js";
 import { ElectionImpl } from "../lock/election.js";
 import { LockImpl } from "../lock/lock.js";
 import type { Election, Lock, LockOptions, SemaphoreOptions } from "../lock/lock-types.js";
+import { randomId } from "../platform.js";
 import type { CallOptions, Session } from "../types.js";
 import { CLOSE_WITHIN_MS, closeLeases } from "./close-leases.js";
 import type { Lease, LeaseTimes } from "./lease.js";
@@ -34,6 +35,7 @@ export class SessionImpl implements Session {
   #controller: AbortController | null = null;
   #lost: LockLostError | null = null;
   #workers: WorkerSessions | null = null;
+  #id: string | null = null;
   #closed = false;
   #closing: Promise<void> | null = null;
 
@@ -88,6 +90,11 @@ export class SessionImpl implements Session {
       if (this.#lost !== null) this.#controller.abort(this.#lost);
     }
     return this.#controller.signal;
+  }
+
+  get sessionId(): string {
+    this.#id ??= randomId(this.#context.platform);
+    return this.#id;
   }
 
   get remainingMs(): number {
