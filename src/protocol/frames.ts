@@ -12,6 +12,10 @@ export const SUBPROTOCOLS = ["holdfast.v1.msgpack", "holdfast.v1.json"] as const
 export type Subprotocol = (typeof SUBPROTOCOLS)[number];
 /** The query of `/v1/ws` with which an operator's tool connects to a standby. */
 export const ALLOW_STANDBY = "standby=allow";
+/** The cluster ID of a node that does not know the ID yet. It is never the ID of a cluster. */
+export const NO_CLUSTER_ID = "0000000000000000";
+/** The query of `/v1/ws` with which an operator's tool connects to such a node. */
+export const ALLOW_NO_CLUSTER_ID = "unidentified=allow";
 
 // From client to node.
 

@@ -1,6 +1,7 @@
 /** The client, which creates its components and wires them together. */
 import {
   DEFAULT_ENDPOINTS,
+  NO_CLUSTER_ID,
   type OperationName,
   type WireParamsOf,
   type WireResultOf,
@@ -378,9 +379,11 @@ class ClientImpl implements Client {
   }
 
   #connected(welcome: Welcome, renewal: Renewal | null): void {
-    const { clusterId } = welcome;
-    if (this.#clusterId !== null && this.#clusterId !== clusterId) {
-      this.#context.log.otherCluster(clusterId, this.#clusterId);
+    const formerId = this.#clusterId ?? NO_CLUSTER_ID;
+    // A node that does not know its cluster's ID yet greets only operators' tools.
+    const clusterId = welcome.clusterId === NO_CLUSTER_ID ? formerId : welcome.clusterId;
+    if (formerId !== NO_CLUSTER_ID && formerId !== clusterId) {
+      this.#context.log.otherCluster(clusterId, formerId);
       this.#requests.markOutcomesUnknown();
     }
     this.#clusterId = clusterId;

@@ -1,14 +1,10 @@
 /** The Node entry point of holdfast-client, which uses the `ws` package. */
+import { ALLOW_NO_CLUSTER_ID, ALLOW_STANDBY } from "holdfast-protocol";
 import { connectArguments, type Endpoints } from "../core/connection/connect-arguments.js";
 import { type Client, connectOver, type ConnectOptions as PlainOptions } from "../core/index.js";
 import { closeAtSignals } from "./close-at-signals.js";
 import { withCredentials } from "./credentials.js";
-import {
-  allowingStandby,
-  defaultPlatform,
-  platformWith,
-  withoutAdvanceLookups,
-} from "./platform.js";
+import { defaultPlatform, platformWith, withoutAdvanceLookups, withQuery } from "./platform.js";
 import { checkTls, tlsFromVariables } from "./tls.js";
 import type { TlsOptions } from "./tls-options.js";
 
@@ -35,6 +31,13 @@ export interface ConnectOptions extends PlainOptions {
    * @internal
    */
   readonly allowStandby?: boolean;
+  /**
+   * Lets the `holdfast` command inspect a node that does not know its cluster's ID yet, as
+   * `allowStandby` does too. This option is not part of the public API.
+   *
+   * @internal
+   */
+  readonly allowNoClusterId?: boolean;
   /**
    * False in the `holdfast` command, whose thread pool is never busy. This option is not part of
    * the public API.
@@ -63,6 +66,7 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
     tls = tlsFromVariables(process.env),
     closeOnSignal = false,
     allowStandby = false,
+    allowNoClusterId = false,
     advanceLookups = true,
     discover = process.env.HOLDFAST_DISCOVER ?? false,
     // The variable refers to the endpoints in the environment, which the caller may have replaced.
@@ -77,8 +81,9 @@ export function connect(first?: Endpoints | ConnectOptions, second?: ConnectOpti
   const known = isObject
     ? withCredentials({ ...others, discover, preferredEndpoints }, process.env)
     : options;
+  const query = allowStandby ? ALLOW_STANDBY : ALLOW_NO_CLUSTER_ID;
   const client = connectOver(
-    allowStandby ? allowingStandby(platform) : platform,
+    allowStandby || allowNoClusterId ? withQuery(platform, query) : platform,
     endpoints ?? (fromVariables ? fromVariables : undefined),
     known,
   );

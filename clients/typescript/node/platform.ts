@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto";
 import type { Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
-import { ALLOW_STANDBY, takePlainFrames } from "holdfast-protocol";
+import { takePlainFrames } from "holdfast-protocol";
 import { WebSocket } from "ws";
 import type { Cancel, Platform, Wire, WireEvents } from "../core/index.js";
 import { recycleFrame } from "../core/protocol/codec.js";
@@ -220,8 +220,8 @@ export const defaultPlatform = (): Platform =>
 export const withoutAdvanceLookups = (platform: Platform): Platform =>
   overriding(platform, { prepareDial: undefined });
 
-/** Returns a platform whose handshakes a standby accepts. */
-export const allowingStandby = (platform: Platform): Platform =>
+/** Returns a platform that adds `query` to the URL of each handshake. */
+export const withQuery = (platform: Platform, query: string): Platform =>
   overriding(platform, {
-    dial: (url, events) => platform.dial(`${url}?${ALLOW_STANDBY}`, events),
+    dial: (url, events) => platform.dial(`${url}?${query}`, events),
   });

@@ -85,6 +85,7 @@ function makeClient(options: CommonOptions, manner: Manner): Client {
   const isOnlyEndpoint = !(options.endpoints ?? HOLDFAST_ENDPOINTS ?? "").includes(",");
   return connect(options.endpoints, {
     allowStandby: manner.inspects === true && isOnlyEndpoint,
+    allowNoClusterId: manner.inspects === true,
     advanceLookups: false,
     // The preference refers to the endpoints in the environment, which a flag may have replaced.
     preferredEndpoints: isInherited ? HOLDFAST_PREFERRED_ENDPOINTS : [],
