@@ -13,13 +13,8 @@ import { namesMembers, type Sources } from "./sources.js";
 /** The flags that decide which cluster a node belongs to. */
 const DECISIVE = /^(initial-cluster(-state)?|discovery(-srv|-endpoints)?|data-dir|config-file)$/;
 
-function evidenceIn({
-  flags,
-  ofFile,
-  unknownVariables,
-  hasEmptyMemberList,
-}: Sources): string | null {
-  if (hasEmptyMemberList) return "the variable ETCD_INITIAL_CLUSTER is empty";
+function evidenceIn({ flags, ofFile, unknownVariables, emptyMemberList }: Sources): string | null {
+  if (emptyMemberList !== undefined) return `the variable ${emptyMemberList} is empty`;
   const isEmpty = Object.keys(ofFile).every(field => field === "ofEtcd");
   if (flags.configFile !== undefined && isEmpty)
     return ofFile.ofEtcd === undefined
@@ -47,15 +42,6 @@ export function rejectLostSettings(sources: Sources): void {
       "that is intended, name this member in --initial-cluster",
   );
 }
-
-/**
- * Logged at the first start without a list of members. Unlike an empty `ETCD_INITIAL_CLUSTER`, this
- * is no error, because single-node deployments rely on empty `HOLDFAST_*` variables being unset.
- */
-export const EMPTY_MEMBER_LIST =
-  "the variable HOLDFAST_INITIAL_CLUSTER is empty, so this node starts a new cluster of one. If " +
-  "it should be a member of a larger cluster, stop it, move its data directory away and set the " +
-  "variable";
 
 /**
  * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty

@@ -19,19 +19,19 @@ import { exitPromptly } from "./exit.js";
 import { type Flags, parseServe } from "./flags.js";
 import { heapBytes } from "./heap.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
-import { EMPTY_MEMBER_LIST, rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
+import { rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
 import { rejectMisplacedMember } from "./misplaced-member.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
 import { failureText } from "./skipped-commands.js";
-import { namesMembers, readSources, type Sources, withOrigin } from "./sources.js";
+import { readSources, type Sources, withOrigin } from "./sources.js";
 import { asError, isJournal, notifyStarted, withPriority } from "./systemd.js";
 import { unusedPeerCrl } from "./tls/settings.js";
 import { dropEmpty } from "./variables.js";
 import { limitYoungGeneration } from "./young-generation.js";
 
-/** Read before `dropEmpty` deletes the variable. */
-const hasEmptyVariable = process.env.HOLDFAST_INITIAL_CLUSTER?.trim() === "";
+/** Copied before `dropEmpty`, because an empty list of members is evidence of lost settings. */
+const givenVariables = { ...process.env };
 
 const EXIT = { stopped: 0, cannotGoOn: 1, refused: 4 } as const;
 
@@ -155,8 +155,7 @@ async function run(sources: Sources): Promise<void> {
   const note: Joining["note"] = (level, message) => early[level](message);
   const flags = await discovered(given, { holdsMember, note });
   const configuration = configurationFrom(flags, holdsMember);
-  const isNew = !holdsMember(configuration.dataDirectory);
-  if (isNew) rejectLostSettings(sources);
+  if (!holdsMember(configuration.dataDirectory)) rejectLostSettings(sources);
   appliedBefore = readAppliedIndex(configuration.dataDirectory);
   const settings = settingsOf(flags, configuration);
   logger = pino({ level: configuration.logLevel, base: { node: configuration.name } }, log);
@@ -168,7 +167,6 @@ async function run(sources: Sources): Promise<void> {
   if (variables.length > 0) logger.info({ variables }, "read settings from ETCD_ variables");
   for (const ignored of [describeIgnored(flags), unusedPeerCrl(flags)])
     if (ignored !== null) logger.warn(ignored);
-  if (isNew && hasEmptyVariable && !namesMembers(given)) logger.warn(EMPTY_MEMBER_LIST);
   for (const variable of sources.unknownVariables)
     logger.warn({ variable }, `unknown environment variable ${variable}`);
   limitYoungGeneration(heapBytes());
@@ -212,7 +210,7 @@ const holdsMember = (directory: string): boolean => existsSync(join(directory, I
 
 async function main(given: Flags): Promise<void> {
   try {
-    const sources = readSources(given);
+    const sources = readSources(given, givenVariables);
     await run(sources).catch(error => Promise.reject(withOrigin(error, sources)));
   } catch (error) {
     await exitWith(error);

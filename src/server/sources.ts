@@ -19,10 +19,10 @@ export interface Sources {
   /** The settings as they would be without any `ETCD_*` variable. */
   readonly withoutEtcdVariables: Flags;
   /**
-   * Whether `ETCD_INITIAL_CLUSTER` is set but empty, for example because a template in a systemd
-   * unit expanded to nothing.
+   * The name of a variable for the list of members that is set but empty, for example because a
+   * template in a systemd unit expanded to nothing.
    */
-  readonly hasEmptyMemberList: boolean;
+  readonly emptyMemberList: string | undefined;
 }
 
 /** Whether the flags list the members or say how to discover them. */
@@ -63,7 +63,9 @@ export function readSources(given: Flags, variables: Variables = process.env): S
     ],
     unknownVariables: [...unknownVariables(variables), ...etcd.unknown],
     withoutEtcdVariables: given.configFile === undefined ? given : own,
-    hasEmptyMemberList: given.supervised !== true && variables.ETCD_INITIAL_CLUSTER?.trim() === "",
+    emptyMemberList: ["HOLDFAST_INITIAL_CLUSTER", "ETCD_INITIAL_CLUSTER"].find(
+      name => given.supervised !== true && variables[name]?.trim() === "",
+    ),
   };
 }
 

@@ -67,23 +67,15 @@ test("an empty settings file starts no cluster of one, and nothing is written", 
   expect(readdirSync(cwd)).toEqual(["etcd.yaml"]);
 });
 
-test("a new node warns if HOLDFAST_INITIAL_CLUSTER is empty, and starts alone", async () => {
+test("an empty HOLDFAST_INITIAL_CLUSTER starts no cluster of one", async () => {
   const { cwd, env, words } = await unit();
-  const node = spawn(process.execPath, words, {
+  const { status, stderr } = spawnSync(process.execPath, words, {
     cwd,
     env: { ...env, HOLDFAST_INITIAL_CLUSTER: "" },
-    stdio: ["ignore", "pipe", "inherit"],
+    encoding: "utf8",
+    timeout: 60_000,
   });
-  const exited = once(node, "exit");
-  let log = "";
-  node.stdout.on("data", data => {
-    log += data;
-  });
-  try {
-    await expect.poll(() => log, { timeout: 60_000 }).toContain('"msg":"listening"');
-    expect(log).toContain("HOLDFAST_INITIAL_CLUSTER is empty");
-  } finally {
-    node.kill("SIGKILL");
-    await exited;
-  }
+  expect(stderr).toContain("the variable HOLDFAST_INITIAL_CLUSTER is empty");
+  expect(status).toBe(4);
+  expect(readdirSync(cwd)).toEqual([]);
 });

@@ -102,9 +102,10 @@ test("etcd's default directory is found, and an existing member beside it keeps 
   expect(() => rejectEtcdData(configuration)).not.toThrow();
 });
 
-test("an empty ETCD_INITIAL_CLUSTER starts no cluster of one", () => {
-  const variables = { ETCD_INITIAL_CLUSTER: "" };
-  expect(() => rejectLostSettings(readSources({}, variables))).toThrow("is empty");
+test.each(["ETCD", "HOLDFAST"])("an empty %s_INITIAL_CLUSTER starts no cluster of one", prefix => {
+  const name = `${prefix}_INITIAL_CLUSTER`;
+  const variables = { [name]: "" };
+  expect(() => rejectLostSettings(readSources({}, variables))).toThrow(`${name} is empty`);
   expect(() =>
     rejectLostSettings(readSources({ initialCluster: MEMBERS }, variables)),
   ).not.toThrow();

@@ -2,6 +2,7 @@
  * `holdfast config check FILE` shows the settings that `serve --config-file FILE` would use in this
  * environment, and the source of each value.
  */
+
 import { type Configuration, ConfigurationError, configurationFrom } from "../configuration.js";
 import { withoutDiscovery } from "../discovery/index.js";
 import { shownUrl } from "../discovery/request.js";
@@ -15,6 +16,7 @@ import { settingsOf } from "../settings.js";
 import { readSources, type Sources, withOrigin } from "../sources.js";
 import { readCertificates } from "../tls/certificates.js";
 import { unusedPeerCrl } from "../tls/settings.js";
+import type { Variables } from "../variables.js";
 
 /** Returns the flags that `serve` would read from environment variables. */
 function flagsOfVariables(): Flags {
@@ -51,9 +53,13 @@ function shownSource(source: DiscoverySource | null): Record<string, string> {
 }
 
 /** Returns the report to print. Throws ConfigurationError if the settings are invalid. */
-export function checkConfig(file: string, isJson: boolean): string {
+export function checkConfig(
+  file: string,
+  isJson: boolean,
+  variables: Variables = process.env,
+): string {
   const { configFile: _other, ...ofVariables } = flagsOfVariables();
-  const sources = readSources({ ...ofVariables, configFile: file });
+  const sources = readSources({ ...ofVariables, configFile: file }, variables);
   const { configFile: _file, ...flags } = sources.flags;
   rejectLostSettings(sources);
   const source = discoverySource(flags);

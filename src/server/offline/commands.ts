@@ -1,8 +1,10 @@
 /** Declares the commands that need no running node, with their options and their output. */
+
 import { Command, InvalidArgumentError, Option } from "commander";
 import { parseDuration } from "holdfast-protocol";
 import { ConfigurationError } from "../configuration-error.js";
 import { environmentName, type Flags, fieldOf, optionOf } from "../flags.js";
+import type { Variables } from "../variables.js";
 import { settingIn } from "../variables.js";
 import { checkConfig } from "./check-config.js";
 import { CommandError, EXIT } from "./failure.js";
@@ -192,20 +194,21 @@ function fromEtcdCommand(): Command {
   );
 }
 
-function checkCommand(): Command {
+function checkCommand(variables: Variables): Command {
   return withJson(
     command("check", "Check a node's configuration file and show the resulting settings."),
   )
     .argument("<file>", "the file to pass to holdfast serve --config-file")
     .action((file: string, options: Output) =>
-      print(options, () => checkConfig(file, options.json === true)),
+      print(options, () => checkConfig(file, options.json === true, variables)),
     );
 }
 
-export function offlineCommands(): Command {
+/** `variables` includes the empty variables, which a check must judge as `serve` does. */
+export function offlineCommands(variables: Variables = process.env): Command {
   const holdfast = command("holdfast", "Commands that work on the files of a stopped node.");
   const backup = command("backup", "Back up a cluster, and restore it.");
   for (const one of [verifyCommand(), restoreCommand(), fromEtcdCommand()]) backup.addCommand(one);
   const config = command("config", "Inspect a node's configuration file.");
-  return holdfast.addCommand(backup).addCommand(config.addCommand(checkCommand()));
+  return holdfast.addCommand(backup).addCommand(config.addCommand(checkCommand(variables)));
 }

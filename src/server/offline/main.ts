@@ -8,5 +8,6 @@ import { offlineCommands, onOutputError } from "./commands.js";
 process.stdout.on("error", onOutputError);
 // A warning that cannot be written must not interrupt a restore.
 process.stderr.on("error", () => {});
+const givenVariables = { ...process.env };
 dropEmpty(process.env);
-void offlineCommands().parseAsync(process.argv);
+void offlineCommands(givenVariables).parseAsync(process.argv);
