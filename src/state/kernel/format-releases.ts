@@ -51,6 +51,7 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "etcd's mutex and election wait for the quiet time after a restore.",
       "The prefixes line and line/ name one line of sequenced keys.",
       "A transaction that deletes a prefix keeps its locks, and can put keys under it.",
+      "A restore or a takeover always gives the cluster a new ID.",
     ],
   },
 ];

@@ -354,4 +354,6 @@ export const SINCE = {
   stepsKeepLocks: 13,
   /** A transaction can put a key that an earlier step has deleted. */
   putAfterDelete: 13,
+  /** A new or restored state has no cluster ID until `system.identify` sets a random one. */
+  randomClusterIds: 13,
 } as const;
