@@ -35,6 +35,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   "lock.check": ({ key }) => ({ held: true, key, token: 1, lease: "a", remainingMs: 5000 }),
   "kv.put": ({ key }, revision) => ({ key, revision: revision(), created: true }),
   "kv.txn": (_params, revision) => ({ succeeded: true, revision: revision(), results: [] }),
+  "kv.range": (_params, revision) => ({ records: [], revision: revision() }),
   "watch.start": (_params, revision) => ({ revision: revision() }),
   "queue.push": (_params, revision) => ({ id: revision() }),
   "queue.claim": ({ lease, limit }, revision) => ({

@@ -70,6 +70,11 @@ type call struct {
 	// before any later event is handled. It returns the error for the caller.
 	then func(result json.RawMessage, err *Error) *Error
 
+	// streamsBefore is the number of subscriptions that the client had started before the call.
+	// isHeld is true while the call waits for one of them; see stream_start.go.
+	streamsBefore int64
+	isHeld        bool
+
 	id         int64 // stays the same in retries, so that the cluster recognizes them
 	state      callState
 	doubt      bool // an earlier attempt may have taken effect
@@ -137,6 +142,7 @@ type callTable struct {
 	low         int64 // no open call has a lower id, except for a keep-alive sent with a hello
 	waiting     int
 	revocations int
+	starting    startingStreams
 
 	// stalled is true while the cluster accepts no writes. Only probe, the oldest write, is then
 	// retried. Otherwise the cluster could reject it, recover, and apply a later write first.
@@ -242,7 +248,7 @@ func (c *Client) await(ctx context.Context, k *call) *Error {
 // start submits k. It may finish k before it returns.
 func (c *Client) start(k *call, timeout time.Duration) {
 	now := c.clock.now()
-	k.deadline = now + timeout
+	k.deadline, k.streamsBefore = now+timeout, c.calls.starting.count
 	if 0 < k.wait && k.wait < never {
 		k.waitEnd = now + k.wait
 	}
@@ -273,6 +279,7 @@ func (c *Client) finish(k *call, result json.RawMessage, err *Error) {
 		return
 	}
 	c.landed(k)
+	c.calls.starting.forget(k)
 	k.state = finished
 	delete(c.calls.open, k.id)
 	if k.is(limited) {

@@ -159,11 +159,13 @@ func (e *Election) Leader(ctx context.Context) (*Leader, error) {
 
 // Observe yields the current leader, and then each new leader or value. It yields nil while there
 // is no leader. The sequence continues across reconnects, and ends after it has yielded an error,
-// for example because ctx is done.
+// for example because ctx is done. The observer starts with this call, not with the loop.
 func (e *Election) Observe(ctx context.Context) iter.Seq2[*Leader, error] {
+	follow := e.c.subscribe(ctx, func() *subscription {
+		return &subscription{op: "election.observe", params: fields{"name": e.name}, latest: true}
+	})
 	return func(yield func(*Leader, error) bool) {
-		s := &subscription{op: "election.observe", params: fields{"name": e.name}, latest: true}
-		err := e.c.follow(ctx, s, func(m *message) bool { return yield(m.Leader.leader(), nil) })
+		err := follow(func(m *message) bool { return yield(m.Leader.leader(), nil) })
 		if err != nil {
 			yield(nil, err)
 		}

@@ -38,6 +38,12 @@ type subscription struct {
 	// warnAt is when a rejection is logged. It is 0 until the first rejection since a stream last
 	// started. The client's lock guards it.
 	warnAt instant
+
+	start *streamStart // nil unless later writes had to wait for the starting revision
+	// first is the response to the read that provided the starting revision, and attempts counts the
+	// rejections before that read. Both are set together with errRevisionRead.
+	first    *message
+	attempts int
 }
 
 // isDelivered reports whether all events that have arrived were delivered. Only a subscription
@@ -55,6 +61,7 @@ type stream struct {
 	isDelivering bool
 	ready        chan struct{} // signals a change of unread or ended
 	ended        bool
+	start        *streamStart
 	err          *Error // why the node ended the stream, if it did
 }
 
@@ -78,6 +85,11 @@ func (c *Client) follow(ctx context.Context, sub *subscription, deliver func(*me
 			continue
 		case ctx.Err() != nil:
 			return contextError(ctx, sub.op)
+		case err == errRevisionRead:
+			// For an observer, the read provides the first leader. It contains no changes for a watch.
+			if !deliver(sub.first) {
+				return nil
+			}
 		case err.Code == "HISTORY_GONE" && sub.latest:
 			sub.next, sub.reached = 0, 0
 		case !err.Retryable || c.hasFoundNoCluster():
@@ -97,7 +109,9 @@ func (c *Client) hasFoundNoCluster() bool {
 func (c *Client) followStream(
 	ctx context.Context, sub *subscription, deliver func(*message) bool,
 ) (bool, *Error) {
-	s := &stream{op: sub.op, hasHistory: !sub.noHistory, ready: make(chan struct{}, 1)}
+	s := &stream{
+		op: sub.op, hasHistory: !sub.noHistory, start: sub.start, ready: make(chan struct{}, 1),
+	}
 	k := c.newStreamCall(sub, s)
 	update := func(change func()) {
 		c.mu.Lock()
@@ -149,7 +163,11 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 		params["from"] = sub.next
 	}
 	k := newCall(sub.op, params, perConnection)
-	k.onRetry = func(err *Error) { c.streamRejected(sub, err) }
+	k.attempts, sub.attempts = sub.attempts, 0
+	k.onRetry = func(err *Error) {
+		c.startRejected(sub, k, err)
+		c.streamRejected(sub, err)
+	}
 	k.then = func(result json.RawMessage, err *Error) *Error {
 		if err != nil {
 			if err.Code == "CANCELLED" || errors.Is(err, context.DeadlineExceeded) {
@@ -175,6 +193,7 @@ func (c *Client) newStreamCall(sub *subscription, s *stream) *call {
 		sub.reached = max(sub.reached, started.Revision)
 		if sub.next == 0 && !sub.latest {
 			sub.next = started.Revision + 1 // A reconnect before the first event must miss nothing.
+			c.releaseWrites(sub.start)
 		}
 		return nil
 	}
@@ -207,6 +226,7 @@ func (c *Client) streamEvent(m *message, size int) {
 		c.endStream(m.ID)
 	default:
 		s.unread = append(s.unread, m)
+		c.releaseWrites(s.start) // An observer resumes after its first event.
 		s.notify()
 		if s.bytes += size; len(s.unread) > maxUnreadEvents || s.bytes > maxUnreadBytes {
 			c.stopStream(m.ID)

@@ -269,8 +269,8 @@ test("a watch reports writes made after the call, before it is first read", asyn
   const changes = client.kv.watch({ key: "a" });
   await Promise.all([client.kv.put("a", "1"), cluster.settle()]);
   const ops = cluster.node.connection.frames.flatMap(frame => frame.map(({ op }) => op));
-  expect(ops).toEqual([undefined, "kv.put", "watch.start"]);
-  expect(cluster.node.connection.frames).toHaveLength(2);
+  expect(ops).toEqual([undefined, "watch.start", "kv.put"]);
+  expect(cluster.node.connection.frames).toHaveLength(3);
   tell(cluster.node.last("watch.start"), 11, "a");
   const first = watchFate(changes[Symbol.asyncIterator]().next());
   await cluster.settle();

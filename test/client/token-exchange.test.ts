@@ -20,7 +20,10 @@ function exchanging() {
   const answers: Partial<Record<string, Script>> = {
     ...cluster.scripts,
     "watch.start": request => request.ok({ revision: 10 }),
-    "election.observe": request => request.ok({ revision: 10 }),
+    "election.observe": request => {
+      request.ok({ revision: 10 });
+      if (request.params.from === undefined) request.event("observe", { revision: 10 });
+    },
     "kv.range": request => request.ok({ records: [], revision: 10 }),
     "kv.get": request => request.ok({ key: "a", value: "b" }),
     "queue.claim": () => {},
@@ -32,19 +35,22 @@ function exchanging() {
       if (hello?.["token"] === tokens.valid) answer?.(request);
       else request.fail("NOT_AUTHENTICATED");
     };
-  return { client: cluster.connect({ token: async () => tokens.file }), tokens };
+  const log: string[] = [];
+  const logger = { warn: (line: string) => log.push(line) };
+  return { client: cluster.connect({ token: async () => tokens.file, logger }), tokens, log };
 }
 
 /** Everything that lasts. */
 async function lasting(client: Client) {
   const seen: string[] = [];
+  const leaders = client.election("e").observe()[Symbol.asyncIterator]();
   const fates = [
     watchFate(
       (async () => {
         for await (const { key } of client.kv.watch({ prefix: "a/" })) seen.push(key);
       })(),
     ),
-    watchFate(client.election("e").observe()[Symbol.asyncIterator]().next()),
+    watchFate(leaders.next().then(() => leaders.next())),
     watchFate(client.queue("jobs").work(() => {})),
     watchFate(client.lock("busy").acquire()),
   ];
@@ -83,16 +89,67 @@ for (const lateMs of [0, 4000])
     expect([seen, map.get("1")]).toEqual([["a/1"], "v"]);
   });
 
-test("without a new token they end after a minute, with the node's reason", async () => {
+test("waits and workers fail after a minute, but streams recover from a later token", async () => {
   const { client, tokens } = exchanging();
-  const { fates, map } = await lasting(client);
-  tokens.valid = "none";
+  const { seen, fates, map } = await lasting(client);
+  tokens.valid = "new";
   endOldToken();
   await cluster.advance(59_000);
-  expect(map.signal.aborted).toBe(false);
+  expect(fates).toEqual([{}, {}, {}, {}]);
   await cluster.advance(3000);
-  for (const { error } of fates) expect(error).toMatchObject({ code: "NOT_AUTHENTICATED" });
-  expect(map.signal.reason).toMatchObject({ code: "NOT_AUTHENTICATED" });
+  for (const { error } of fates.slice(2))
+    expect(error).toMatchObject({ code: "NOT_AUTHENTICATED" });
+  await cluster.advance(600_000);
+  tokens.file = "new";
+  await cluster.advance(10_000);
+  const change = { kind: "put", key: "a/1", value: "v", createRevision: 11, modRevision: 11 };
+  for (const request of cluster.node.of("watch.start").slice(-2))
+    request.event("watch", { revision: 11, changes: [{ ...change, version: 1 }] });
+  cluster.node.last("election.observe").event("observe", { revision: 11 });
+  await cluster.settle();
+  expect([seen, map.get("1"), fates[1]?.value]).toEqual([
+    ["a/1"],
+    "v",
+    { done: false, value: null },
+  ]);
+});
+
+test("a live map that must read its keys again waits for a late token", async () => {
+  const { client, tokens } = exchanging();
+  const map = await cluster.outcome(client.kv.live({ prefix: "a/" }));
+  await cluster.settle();
+  tokens.valid = "new";
+  cluster.node.last("watch.start").event("end", { error: { ...ended, code: "HISTORY_GONE" } });
+  await cluster.advance(120_000);
+  tokens.file = "new";
+  await cluster.advance(10_000);
+  expect(map.signal.aborted).toBe(false);
+  expect(cluster.node.of("watch.start")).toHaveLength(2);
+});
+
+test("a live map logs that it has stopped, unless its client is closing", async () => {
+  const { client, log } = exchanging();
+  await cluster.outcome(client.kv.live({ prefix: "b/" }));
+  await cluster.outcome(client.kv.live({ prefix: "a/" }));
+  await cluster.settle();
+  cluster.node.last("watch.start").event("end", { error: { ...ended, code: "PERMISSION_DENIED" } });
+  await cluster.settle();
+  await cluster.outcome(client.close());
+  expect(log).toEqual([expect.stringContaining("the live map of a/ has stopped updating")]);
+});
+
+test("a rejected token is logged once, and is not reported as a lost quorum", async () => {
+  const { client, tokens, log } = exchanging();
+  await cluster.outcome(client.kv.get("a"));
+  const states = new Set<string>();
+  client.onState(state => states.add(state));
+  tokens.valid = "none";
+  watchFate(client.kv.get("a", { timeoutMs: 50_000 }));
+  await cluster.advance(4000);
+  expect(log).toEqual([]);
+  await cluster.advance(40_000);
+  expect(states).not.toContain("no-quorum");
+  expect(log).toEqual([expect.stringContaining("the cluster rejects the token")]);
 });
 
 test("a wrong token is reported at once, and a call reports it at its time limit", async () => {

@@ -40,7 +40,7 @@
   why: thousands of watches that retry at once would keep the node overloaded
   hold: [watch.start]
   steps:
-    - { call: watch, do: watch, prefix: a }
+    - { call: watch, do: watch, prefix: a, from: 11 }
     - { request: first, op: watch.start }
     - { answer: first, error: OVERLOADED }
     - { request: second, op: watch.start }

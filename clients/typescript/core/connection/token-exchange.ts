@@ -8,13 +8,16 @@
 import type { Platform } from "../platform.js";
 import type { Link } from "./link.js";
 
-/** Calls and streams fail after this long without an accepted token. */
+/** Calls fail after this long without an accepted token. */
 const GIVE_UP_AFTER_MS = 60_000;
+/** A shorter series of rejections is an ordinary rotation. */
+const WARN_AFTER_MS = 5000;
 
 export class TokenExchange {
   readonly #platform: Platform;
   readonly #link: Link;
   #wasAccepted = false;
+  #hasWarned = false;
   /** When the current series of rejections began, or Infinity if the last token was accepted. */
   #sinceMs = Number.POSITIVE_INFINITY;
 
@@ -25,18 +28,24 @@ export class TokenExchange {
 
   accepted(): void {
     this.#wasAccepted = true;
+    this.#hasWarned = false;
     this.#sinceMs = Number.POSITIVE_INFINITY;
   }
 
   /**
    * Called when a node rejects the token. Returns true if a new token may still arrive, in which
-   * case the rejected request is retried.
+   * case the rejected request is retried. A stream has no timeout, so it waits for any length of time.
    */
-  mayGetNewToken(): boolean {
+  mayGetNewToken(reason: string, isStream: boolean): boolean {
     // If no token was ever accepted, the token is simply wrong, so fail immediately.
     if (!this.#wasAccepted || !this.#link.hasNewTokens) return false;
     const nowMs = this.#platform.monotonicMs();
     this.#sinceMs = Math.min(this.#sinceMs, nowMs);
-    return nowMs - this.#sinceMs < GIVE_UP_AFTER_MS;
+    const forMs = nowMs - this.#sinceMs;
+    if (forMs >= WARN_AFTER_MS && !this.#hasWarned) {
+      this.#hasWarned = true;
+      this.#platform.warn?.(`the cluster rejects the token (${reason}); waiting for a new token`);
+    }
+    return isStream || forMs < GIVE_UP_AFTER_MS;
   }
 }

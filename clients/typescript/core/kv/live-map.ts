@@ -7,6 +7,7 @@
 import { callOptions, checkOptions, checkText, SIGNAL_OPTION } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { bound } from "../base/scope.js";
+import { messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import type { Fields } from "../request/call.js";
@@ -147,9 +148,17 @@ export class LiveMapImpl implements LiveMap {
         if (this.signal.aborted) return;
         const isGone = error instanceof HoldfastError && error.code === "HISTORY_GONE";
         if (isGone) await this.#reload();
-        else this.#end.abort(error);
+        else this.#fail(error);
       }
     }
+  }
+
+  /** Readers of a map do not see its errors, so the log must show that the contents are frozen. */
+  #fail(error: unknown): void {
+    const { closing, log } = this.#context;
+    if (closing === null)
+      log.incident(`the live map of ${this.prefix} has stopped updating: ${messageOf(error)}`);
+    this.#end.abort(error);
   }
 
   #steps(): Stream<Step> {
@@ -188,11 +197,16 @@ export class LiveMapImpl implements LiveMap {
         return;
       } catch (error) {
         if (this.signal.aborted) return;
-        if (!(error instanceof HoldfastError && (error.retryable || error.code === "HISTORY_GONE")))
-          this.#end.abort(error);
+        if (!this.#isTemporary(error)) this.#fail(error);
         else await new Promise<void>(end => this.#context.platform.after(RETRY_DELAY_MS, end));
       }
     }
+  }
+
+  #isTemporary(error: unknown): boolean {
+    if (!(error instanceof HoldfastError)) return false;
+    const { requests } = this.#context;
+    return error.retryable || error.code === "HISTORY_GONE" || requests.mayGetToken(error, true);
   }
 
   async #read({ signal, timeoutMs }: CallOptions): Promise<void> {

@@ -1,7 +1,8 @@
 /**
  * Presents a watch or an election observation as an async iterable. The stream starts when it is
  * created, resumes after a reconnect, and is paused at the node if the consumer is slow. No event
- * is lost or repeated, and the buffer is bounded.
+ * is lost or repeated, and the buffer is bounded. The stream reports every write that the client
+ * makes after creating it.
  */
 import { isTransient, type OperationName } from "holdfast-protocol";
 import { invalid, isSignal } from "../arguments.js";
@@ -15,6 +16,7 @@ import { historyGone } from "../request/failures.js";
 import { rejectionOf } from "../request/for-caller.js";
 import type { Requests } from "../request/requests.js";
 import type { StreamSink } from "../request/stream-sinks.js";
+import { StreamStart } from "./stream-start.js";
 
 /**
  * The stream is paused when more than this many items are buffered. It resumes when fewer than
@@ -90,6 +92,8 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
   /** True if this connection has confirmed the stream, so the cluster cannot have changed since. */
   #isConfirmed = false;
   #call: Call | null = null;
+  /** Set while the client's later writes wait for the starting revision. */
+  #starting: StreamStart | null = null;
   /** The last delivered item, if {@link StreamPlan.isSame} needs it. */
   #last: { readonly item: Item } | null = null;
   #restartedFromCurrent = false;
@@ -193,6 +197,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#clear();
     this.#stop();
     this.#state = "closing";
+    this.#releaseWrites();
   }
 
   onClosed(error: HoldfastError): void {
@@ -205,8 +210,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     if (event.event === "end") {
       const { error } = event;
       this.#onStreamError(error === undefined ? undefined : errorFrom(fieldsOf(error, "an error")));
-      return;
-    }
+    } else this.#accept(event);
+  }
+
+  #accept(event: Fields): void {
     // Parse before changing any state, so that an invalid event is requested again after
     // reconnecting.
     const items = this.#plan.items(event);
@@ -216,6 +223,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
       if (this.#plan.resumesFromStart && revision < this.#nextRevision) return;
       this.#nextRevision = revision + 1;
       this.#knownRevision = Math.max(this.#knownRevision, revision);
+      this.#releaseWrites();
     }
     for (const item of items) if (!this.#isDuplicate(item)) this.#deliver(item);
     if (this.#items.length > MAX_UNREAD || this.#unreadLength > MAX_UNREAD_LENGTH) this.#stop();
@@ -237,6 +245,11 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
         this.#fail(signal.reason);
       });
     this.#isConnected = this.#requests.isConnected;
+    if (this.#nextRevision === 0 && this.#plan.hasNoHistory !== true)
+      this.#starting = new StreamStart(this.#requests, {
+        onRead: ok => this.#startAfterRead(ok),
+        fail: error => this.#fail(error),
+      });
     this.#requests.addSink(this);
     this.#start();
   }
@@ -248,11 +261,29 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     const { op, params } = this.#plan;
     const from = this.#nextRevision > 0 ? { from: this.#nextRevision } : {};
     const call = new Call(op, { ...params, ...from }, ok => this.#started(ok), STREAM);
-    call.onRetry = error => this.#rejected(error);
+    call.onRetry = error => {
+      this.#starting?.rejected(call, error);
+      this.#rejected(error);
+    };
     this.#call = call;
     this.#requests.startStream(call, this).catch(error => {
       if (this.#call === call) this.#onStreamError(error as HoldfastError);
     });
+  }
+
+  /** Makes the rejected request continue after the revision of a read. */
+  #startAfterRead(ok: Fields): void {
+    const call = this.#call;
+    // A retry without `from` that is already on its way would start at a later revision.
+    if (call === null || call.state === "inFlight" || typeof ok.revision !== "number") return;
+    call.params = { ...call.params, from: ok.revision + 1 };
+    // For an observer, the read provides the first leader. It contains no changes for a watch.
+    this.#accept(this.#plan.resumesFromStart ? { revision: ok.revision, changes: [] } : ok);
+  }
+
+  #releaseWrites(): void {
+    this.#starting?.finish();
+    this.#starting = null;
   }
 
   #rejected({ message }: HoldfastError): void {
@@ -280,7 +311,10 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     this.#isConfirmed = true;
     this.#knownRevision = Math.max(this.#knownRevision, revision);
     // Record the start revision, so that a reconnect before the first event misses nothing.
-    if (this.#plan.resumesFromStart && this.#nextRevision === 0) this.#nextRevision = revision + 1;
+    if (this.#plan.resumesFromStart && this.#nextRevision === 0) {
+      this.#nextRevision = revision + 1;
+      this.#releaseWrites();
+    }
   }
 
   /** Handles a stream that the node has closed or rejected. */
@@ -305,7 +339,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
 
   #isRetryable(error: HoldfastError): boolean {
     const { code } = error;
-    return isTransient(code) || code === "SLOW_READER" || this.#requests.mayGetToken(error);
+    return isTransient(code) || code === "SLOW_READER" || this.#requests.mayGetToken(error, true);
   }
 
   /**
@@ -365,6 +399,7 @@ export class Stream<Item> implements AsyncIterableIterator<Item>, StreamSink {
     if (this.#state === "over") return;
     this.#stop();
     this.#state = "over";
+    this.#releaseWrites();
     this.#restart?.();
     this.#stopListening?.();
     this.#requests.removeSink(this);

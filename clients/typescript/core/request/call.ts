@@ -134,6 +134,10 @@ export class Call {
   isAuthFailureFinal = false;
   attempts = 0;
   sentAtMs = 0;
+  /** How many streams the client had started before this call; see starting-streams.ts. */
+  streamsBefore = 0;
+  /** When the call began to wait for one of those streams, or Infinity if it is not waiting. */
+  heldSinceMs = Number.POSITIVE_INFINITY;
   /** For a lock request, the clock readings from before its first attempt. */
   clocksAtFirstSend: ClockReadings | null = null;
   /**
@@ -250,8 +254,8 @@ export class Call {
 
   /** When to call `onStalled` because the response is late, or Infinity. */
   get stalledAtMs(): number {
-    const isAwaited = this.onStalled !== null && this.state === "inFlight";
-    return isAwaited ? this.sentAtMs + STALLED_AFTER_MS : Number.POSITIVE_INFINITY;
+    if (this.onStalled === null) return Number.POSITIVE_INFINITY;
+    return (this.state === "inFlight" ? this.sentAtMs : this.heldSinceMs) + STALLED_AFTER_MS;
   }
 
   /** Reduces `waitMs` to the remaining time (at least 1 ms) for a call that is sent late. */

@@ -12,11 +12,13 @@ import { outcomeUnknown, tooManyWaits } from "./failures.js";
 import { MAX_WAITS_IN_FLIGHT, OpenCalls } from "./open-calls.js";
 import { isOrdered, Outage } from "./outage.js";
 import { Outbox } from "./outbox.js";
+import { StartingStreams } from "./starting-streams.js";
 import { StreamSinks } from "./stream-sinks.js";
 
 export class Dispatcher {
   readonly calls = new OpenCalls();
   readonly sinks = new StreamSinks();
+  readonly startingStreams: StartingStreams;
   readonly outbox: Outbox;
   readonly outage: Outage;
   readonly deadlines: DeadlineTimer;
@@ -30,6 +32,9 @@ export class Dispatcher {
     this.#platform = platform;
     this.link = link;
     this.deadlines = new DeadlineTimer(platform, onTimer);
+    this.startingStreams = new StartingStreams(platform, this.deadlines, call =>
+      this.#transmit(call),
+    );
     this.outbox = new Outbox(platform, link, {
       lowestId: () => this.calls.lowestId,
       onSent: (stalledAtMs, nowMs) => this.deadlines.add(stalledAtMs, nowMs),
@@ -82,6 +87,7 @@ export class Dispatcher {
   }
 
   #transmit(call: Call): void {
+    if (this.startingStreams.holdsBack(call)) return;
     if (!this.intercept(call)) this.outbox.add(call);
   }
 
@@ -101,6 +107,7 @@ export class Dispatcher {
   /** Removes `call` from all lists, and sends the held-back calls that now have room. */
   drop(call: Call): void {
     this.outbox.settled(call);
+    this.startingStreams.forget(call);
     this.calls.remove(call);
     call.state = "done";
     const { onDone } = call;
@@ -171,8 +178,6 @@ export class Dispatcher {
       this.outage.connectedWithoutLeader();
       for (const call of calls) if (!isOrdered(call)) this.#transmit(call);
     }
-    // Restart streams in the same frame as the resent calls, because a watch must see the writes
-    // that were issued before the watch.
     this.sinks.connected();
     this.outbox.flush();
   }
@@ -180,6 +185,7 @@ export class Dispatcher {
   /** If `isMove` is true, the next connection is already open, so no call is stalled. */
   disconnected(isMove: boolean): void {
     this.outbox.clear();
+    this.startingStreams.disconnected();
     this.outage.clear();
     for (const call of this.calls.all()) {
       if (call.policy.perConnection) {

@@ -18,6 +18,7 @@ import {
   unreachableFor,
 } from "./failures.js";
 import { type RequestsWatcher, Responses } from "./responses.js";
+import type { StartingStreams } from "./starting-streams.js";
 import type { StreamSink } from "./stream-sinks.js";
 import { checkTimeouts } from "./timeouts.js";
 import type { Holdings, NamedGrant } from "./wait-reserve.js";
@@ -52,6 +53,10 @@ export class Requests {
 
   set holdings(holdings: Holdings) {
     this.#dispatcher.calls.holdings = holdings;
+  }
+
+  get startingStreams(): StartingStreams {
+    return this.#dispatcher.startingStreams;
   }
 
   get isBusy(): boolean {
@@ -111,6 +116,7 @@ export class Requests {
       call.attachSignal(signal, () => this.giveUp(call, signal.reason));
     }
     call.limitMs = timeoutMs;
+    call.streamsBefore = this.startingStreams.count;
     if (!isAborted && timeoutMs < Number.POSITIVE_INFINITY) {
       const nowMs = this.#platform.monotonicMs();
       call.deadlineMs = nowMs + timeoutMs;
@@ -170,10 +176,10 @@ export class Requests {
 
   /**
    * Returns whether `error` is a rejection of the token and a new token may become available, in
-   * which case a retry may succeed.
+   * which case a retry may succeed. A stream waits for that token without a time limit.
    */
-  mayGetToken(error: HoldfastError): boolean {
-    return this.#responses.mayGetToken(error);
+  mayGetToken(error: HoldfastError, isStream = false): boolean {
+    return this.#responses.mayGetToken(error, isStream);
   }
 
   /** Sends the request that starts a stream. Its events go to `sink` until `endStream`. */

@@ -95,8 +95,8 @@ export class Responses {
    * Returns whether `error` is a rejection of the token and a new token may become available, in
    * which case a retry may succeed.
    */
-  mayGetToken({ code }: HoldfastError): boolean {
-    return code === "NOT_AUTHENTICATED" && this.#tokens.mayGetNewToken();
+  mayGetToken({ code, message }: HoldfastError, isStream: boolean): boolean {
+    return code === "NOT_AUTHENTICATED" && this.#tokens.mayGetNewToken(message, isStream);
   }
 
   #event(event: unknown, id: unknown, message: Fields): void {
@@ -165,7 +165,8 @@ export class Responses {
     if (error.code === "PERMISSION_DENIED") this.#tokens.accepted();
     const reaction = reactionTo(call, error.code, link.hasNewTokens && !call.isAuthFailureFinal);
     if (reaction !== "retry") outage.served(call);
-    if ((reaction === "fail" && call.isAuthFailureFinal) || !this.mayGetToken(error)) {
+    const isFinal = reaction === "fail" && call.isAuthFailureFinal;
+    if (isFinal || !this.mayGetToken(error, call.policy === STREAM)) {
       this.#react(reaction, call, error);
       return;
     }
@@ -228,9 +229,8 @@ export class Responses {
     const isRecovering = isRecoveryError(error);
     call.awaitsRecovery = isRecovering;
     const isDenied = error.code === "NOT_AUTHENTICATED";
-    // A rotation that needs only one new connection is no outage.
-    const isRotation = isDenied && link.hasNewTokens && !call.isReauthenticated;
-    if (!isStreamOverload && !isRecovering && !isRotation) this.#watcher.onService(false);
+    // A rejected token says nothing about the quorum.
+    if (!isStreamOverload && !isRecovering && !isDenied) this.#watcher.onService(false);
     const nowMs = this.#platform.monotonicMs();
     outbox.settled(call);
     let retryAtMs = isRecovering ? null : outage.rejected(call, error);

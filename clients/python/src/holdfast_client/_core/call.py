@@ -204,6 +204,7 @@ class Call:
         "retry_until",
         "settled",
         "state",
+        "streams_before",
         "undo",
         "wait_end",
         "was_renumbered",
@@ -230,6 +231,8 @@ class Call:
         self.is_rejected_alone = False
         #: True if a new token cannot help, because the call was rejected with a valid token.
         self.is_denial_final = False
+        #: How many streams the client had started before this call; see starting_streams.py.
+        self.streams_before = 0
         self.attempts = 0
         self.denied_at = FOREVER
         self.retry_at = 0.0

@@ -133,8 +133,6 @@ class Engine:
         self.placement.connected()
         self.requests.note_features(welcome)
         self.requests.connected()
-        # Restart streams after the resent requests and in the same frame, so that a watch sees
-        # earlier writes.
         self.streams.connected()
         self.keepalive.connected(welcome, renewal)
         if self._discovery is not None and self.link.is_open:

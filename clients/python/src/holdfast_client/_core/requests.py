@@ -16,6 +16,7 @@ from .link import Link
 from .open_calls import OpenCalls
 from .outbox import Outbox
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
+from .starting_streams import StartingStreams
 from .token_check import TokenCheck
 from .wire import packed
 
@@ -83,6 +84,7 @@ class Requests:
         self.earlier_leases = EarlierLeases(
             lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
         )
+        self.starting_streams = StartingStreams(self._put)
         self._token_check = TokenCheck(link, lambda check: self.run(check, FOREVER))
         #: The time of the last successful keep-alive, which shows that the token was valid.
         self._accepted_at = -FOREVER
@@ -149,6 +151,7 @@ class Requests:
             message = f"{call.op}: this client has too many waiting requests; use another client"
             self.fail(call, Unavailable(message, code="TOO_MANY_REQUESTS"))
             return
+        call.streams_before = self.starting_streams.count
         call.limit = min(call.limit, timeout_ms)
         call.deadline = self._platform.now() + timeout_ms
         self._deadlines.add(call.deadline)
@@ -251,6 +254,7 @@ class Requests:
 
     def disconnected(self) -> None:
         self._outbox.clear()
+        self.starting_streams.disconnected()
         for call in self._calls.all():
             if call.policy.per_connection:
                 self.fail(call, Unavailable("disconnected", code="UNAVAILABLE", retryable=True))
@@ -307,7 +311,7 @@ class Requests:
 
     def _put(self, call: Call, is_alone: bool = False) -> None:
         call.state = State.QUEUED
-        if not self.earlier_leases.holds(call):
+        if not self.starting_streams.holds(call) and not self.earlier_leases.holds(call):
             self._outbox.add(call, is_alone)
 
     # Responses.
@@ -452,6 +456,7 @@ class Requests:
         if call.state is State.DONE:
             return
         self._outbox.settled(call)
+        self.starting_streams.forget(call)
         self._calls.remove(call)
         call.state = State.DONE
         if call is self._ahead:

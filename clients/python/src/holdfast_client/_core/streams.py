@@ -1,7 +1,8 @@
 """Event streams for watches and election observers. The streams survive reconnects.
 
 Each new connection resumes a stream after its last event, so no event is lost or delivered twice.
-If the reader is slow, the stream is paused at the node.
+If the reader is slow, the stream is paused at the node. A stream reports every write that the
+client makes after creating it.
 """
 
 from __future__ import annotations
@@ -10,11 +11,12 @@ import logging
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, error_from
-from .call import STREAM, Call
+from .call import STREAM, Call, State
 from .failures import history_gone
 from .link import Link
 from .platform import FOREVER, Cancel, Fields, Platform
 from .requests import Requests
+from .stream_start import StreamStart
 from .wire import size_of
 
 log = logging.getLogger("holdfast")
@@ -50,6 +52,7 @@ class Streams:
             stream.fail(self.closed)
             return
         self._all[stream] = None
+        stream.hold_writes()
         if self.link.is_open:
             stream.start()
         else:
@@ -125,6 +128,8 @@ class Stream:
         #: When a rejection is logged. None until the first rejection since the stream last started.
         self._warn_at: float | None = None
         self.call: Call | None = None
+        #: Set while the client's later writes wait for the starting revision.
+        self._starting: StreamStart | None = None
         self._unread = 0
         self._unread_bytes = 0
         self._restart: Cancel | None = None
@@ -133,6 +138,10 @@ class Stream:
         self.on_end: Callable[[HoldfastError], None] = lambda _error: None
         #: Called with the revision after which events are delivered.
         self.on_start: Callable[[int], None] = lambda _revision: None
+
+    def hold_writes(self) -> None:
+        if self.next == 0 and self.has_history:
+            self._starting = StreamStart(self._streams.requests, self._start_after_read, self.fail)
 
     def start(self) -> None:
         is_full = self._unread > MAX_UNREAD or self._unread_bytes > MAX_UNREAD_BYTES
@@ -152,6 +161,7 @@ class Stream:
         self._pause()
         self._plan(None)
         self._streams.remove(self)
+        self._release_writes()
 
     def fail(self, error: HoldfastError) -> None:
         if not self.is_over:
@@ -178,6 +188,7 @@ class Stream:
             return  # The event was already delivered.
         self.next = revision + 1 if self.has_history else 0
         self._reached = max(self._reached, revision)
+        self._release_writes()
         self._unread += 1
         self._unread_bytes += size_of(event)
         self.on_item(event)
@@ -193,7 +204,27 @@ class Stream:
         if self.next > 0:
             self._broken(history_gone("the endpoints now belong to a different cluster"))
 
+    def _start_after_read(self, ok: Fields) -> None:
+        """Makes the rejected request continue after the revision of a read."""
+        call = self.call
+        # A retry without `from` that is already on its way would start at a later revision.
+        if call is None or call.state is State.IN_FLIGHT:
+            return
+        revision = int(ok.get("revision") or 0)
+        call.params = {**call.params, "from": revision + 1}
+        self.on_start(revision)
+        # For an observer, the read provides the first leader. It contains no changes for a watch.
+        event = "observe" if self._begins_anew else "watch"
+        self.on_event({**ok, "event": event, "changes": []})
+
+    def _release_writes(self) -> None:
+        starting, self._starting = self._starting, None
+        if starting is not None:
+            starting.finish()
+
     def _rejected(self, error: HoldfastError) -> None:
+        if self._starting is not None:
+            self._starting.rejected(self._op, self._params, error)
         now = self._streams.platform.now()
         if self._warn_at is None:
             self._warn_at = now + WARN_AFTER_MS
@@ -228,6 +259,7 @@ class Stream:
         # nothing.
         if self.next == 0 and not self._begins_anew:
             self.next = revision + 1
+            self._release_writes()
         self.on_start(revision)
 
     def _broken(self, error: HoldfastError | None) -> None:
