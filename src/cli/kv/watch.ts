@@ -35,13 +35,28 @@ a zero byte) and HOLDFAST_WATCH_REVISION. If CMD fails, the failure is reported
 on stderr and the watch continues.
 
 With --current, each existing key first appears as a put, in the order in which
-the keys were last written. No change between those values and the watch is lost.`;
+the keys were last written. Without --prefix, a missing KEY appears as a delete.
+No change between those values and the watch is lost.`;
 
-/** Yields each existing key as the put that wrote its value, and then all later changes. */
+/** Returns the event for a key that does not exist at `revision`. */
+function absenceOf(key: string, revision: number): Change {
+  const record = { key, keyBytes: Buffer.from(key), value: "", bytes: new Uint8Array() };
+  return {
+    ...record,
+    kind: "delete",
+    revision,
+    modRevision: revision,
+    createRevision: 0,
+    version: 0,
+  };
+}
+
+/** Yields the current state of the keys as changes, and then all later changes. */
 async function* withCurrent(client: Client, { signal, ...span }: Watched): AsyncIterable<Change> {
   const { entries, revision } = await readListing(client, span);
   // The watch starts before CMD runs, so a slow CMD does not let the history pass the listing.
   const changes = client.kv.watch({ ...span, from: revision + 1, signal });
+  if (span.key !== undefined && entries.length === 0) yield absenceOf(span.key, revision);
   for (const entry of entries.toSorted((a, b) => a.modRevision - b.modRevision))
     yield { ...entry, kind: "put", revision: entry.modRevision };
   yield* changes;
