@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { begin, fateOf } from "../testing/begin.js";
 import { FUNCTIONS, type FunctionKind, RunningWork, rowsOf, TTL_MS } from "./running-work.js";
 
-// An abort that the program does not expect could end the process.
 test.for(
   rowsOf<FunctionKind>({
     "lock function": "lock.release, rejected RangeError",
@@ -14,9 +13,9 @@ test.for(
     run: "onError RangeError, slot.finish failed",
     tick: "slot.finish failed, rejected RangeError",
   }),
-)("%s: a failure is recorded, and by default fires only a partition's signal", async row => {
+)("%s: without abortOnFailure, a failure fires only a partition's signal", async row => {
   const [kind, trace] = row;
-  const work = await RunningWork.start(kind);
+  const work = await RunningWork.start(kind, { abortOnFailure: false });
   work.fail();
   expect(await work.after(TTL_MS)).toBe(trace);
   expect(work.hold.remainingMs).toBe(0);
@@ -31,8 +30,8 @@ test.for(
     run: "onError RangeError, told FunctionFailed, slot.finish failed | ",
     tick: "told FunctionFailed, slot.finish failed | rejected RangeError",
   }),
-)("%s: with abortOnFailure, the signal fires before the work passes on", async ([kind, trace]) => {
-  const work = await RunningWork.start(kind, { abortOnFailure: true });
+)("%s: after a failure, the signal fires before the work passes on", async ([kind, trace]) => {
+  const work = await RunningWork.start(kind);
   const respond = work.withholdResponses();
   work.fail();
   const before = await work.after(100);
@@ -42,7 +41,7 @@ test.for(
 });
 
 test.for(FUNCTIONS)("%s: a task that looks only after the failure sees it too", async kind => {
-  const work = await RunningWork.start(kind, { abortOnFailure: true, isUnaware: true });
+  const work = await RunningWork.start(kind, { isUnaware: true });
   work.fail();
   await work.after(0);
   expect(work.hold.signal.reason).toMatchObject({ name: "FunctionFailed" });
@@ -56,7 +55,7 @@ test.for(
     tick: "slot.finish failed",
   }),
 )("%s: a failure during an outage is recorded afterwards", async ([kind, outcome]) => {
-  const work = await RunningWork.start(kind, { timeoutMs: 1000 });
+  const work = await RunningWork.start(kind, { timeoutMs: 1000, isUnaware: true });
   const { node } = work.cluster;
   node.isDown = true;
   node.connection.cut();
@@ -68,7 +67,7 @@ test.for(
 });
 
 test("a handle is released when its block throws, and its signal does not fire", async () => {
-  const work = await RunningWork.start("hold", { abortOnFailure: true });
+  const work = await RunningWork.start("hold");
   const block = async (): Promise<void> => {
     await using _held = work.hold as Held;
     throw new RangeError("boom");
@@ -99,7 +98,7 @@ test("the tasks of a partition's function outlast its return, but not its failur
 // Programs exit when a signal's reason is a LockLostError.
 test("no signal reports a failure as a lost lock", async () => {
   const t = await begin({ nodes: 1 });
-  const hf = t.connect({ abortOnFailure: true });
+  const hf = t.connect();
   const boom = new Error("boom");
   const signals = new Map<string, AbortSignal>();
   const failAs = (kind: string) => async (hold: { signal: AbortSignal }) => {

@@ -17,7 +17,7 @@ test.for(
 )("%s: a return is recorded before the caller learns of it", async ([kind, trace]) => {
   // The limit passes after the return, and must then fire no signal. A partition is still held.
   const limitMs = (kind === "partition" ? 20 : 6) * TTL_MS;
-  const work = await RunningWork.start(kind, { abortOnFailure: true, limitMs });
+  const work = await RunningWork.start(kind, { limitMs });
   expect(await work.after(4 * TTL_MS)).toBe("");
   const respond = work.withholdResponses();
   work.finish();

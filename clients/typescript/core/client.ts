@@ -180,7 +180,7 @@ class ClientImpl implements Client {
       options.intercept === undefined ? null : new Hook(platform, log, options.intercept),
     );
     context.finishesOnClose = options.finishOnClose === true;
-    context.abortsOnFailure = options.abortOnFailure === true;
+    context.abortsOnFailure = options.abortOnFailure !== false;
     this.#context = context;
     // A getter could not read the private field through a program's proxy of the client.
     // A proxy that also wraps the values of properties needs the property to be configurable.
@@ -234,6 +234,10 @@ class ClientImpl implements Client {
 
   get signal(): AbortSignal {
     return this.#session.signal;
+  }
+
+  get sessionId(): string {
+    return this.#session.sessionId;
   }
 
   get remainingMs(): number {

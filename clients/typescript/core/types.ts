@@ -77,8 +77,8 @@ export interface ConnectOptions {
   readonly finishOnClose?: boolean;
   /**
    * Fires the signal of a lock's, leader's, job's or item's function when the function throws, so
-   * that the tasks that it has started stop too. Those tasks must handle their `AbortError`. The
-   * signal of a partition's function always fires then.
+   * that the tasks that it has started stop before the next holder starts. Those tasks must handle
+   * their `AbortError`. The signal of a partition's function always fires then. Default: true.
    */
   readonly abortOnFailure?: boolean;
   /**
@@ -127,6 +127,8 @@ export interface Coordination {
    * default session opens a new session with its next call.
    */
   readonly signal: AbortSignal;
+  /** A random ID of the session. Unlike a lease's ID, it stays the same if the lease is replaced. */
+  readonly sessionId: string;
   /**
    * How much longer the session is guaranteed to be valid, measured by this process's clock. The
    * value is 0 while the session has no lease.

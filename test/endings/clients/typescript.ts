@@ -40,8 +40,8 @@ const FUNCTION: Readonly<Record<Event, Cell>> = {
   ...HOLD,
   failure: tests(
     "failure-signal",
-    "%s: a failure is recorded, and by default fires only a partition's signal",
-    "%s: with abortOnFailure, the signal fires before the work passes on",
+    "%s: without abortOnFailure, a failure fires only a partition's signal",
+    "%s: after a failure, the signal fires before the work passes on",
   ),
 };
 
@@ -51,7 +51,7 @@ const WORKER: Readonly<Record<Event, Cell>> = {
     "drained-work",
     "%s: work that returns within the drain time has finished",
     "%s: even an unaware function that returns has not finished",
-    "%s: a function that continues keeps an item or run, but no partition",
+    "%s: a function that continues keeps its work",
   ),
 };
 
