@@ -1,6 +1,7 @@
 // The driver for the TypeScript client. It reads commands and reports results as JSON lines.
 import { createInterface } from "node:readline";
 import {
+  barrier,
   connect,
   HandOverAsked,
   LockLostError,
@@ -13,6 +14,7 @@ const clients = new Map();
 /** The result and the abort controller of each command, by name. */
 const results = new Map();
 const controllers = new Map();
+const sessions = new Map();
 /** For each command, the callbacks that end its functions in progress, oldest first. */
 const runs = new Map();
 const latestGrants = new Map();
@@ -131,7 +133,6 @@ const ACTIONS = {
         timeoutMs,
         preferredEndpoints,
         finishOnClose,
-        abortOnFailure: true,
         ...margin,
         ...security,
         labels,
@@ -161,6 +162,11 @@ const ACTIONS = {
   },
   async delete({ client, key, of }) {
     await clients.get(client).kv.delete(key, of === undefined ? {} : { heldBy: results.get(of) });
+  },
+  async barrier({ client, key, session: name }) {
+    const [hf, id] = [clients.get(client), `${client}/${name}`];
+    if (!sessions.has(id)) sessions.set(id, hf.session());
+    await barrier(hf, key).close({ session: sessions.get(id) });
   },
   async push({ client, queue, value, group, labels }) {
     await clients.get(client).queue(queue).push(value, { group, labels });

@@ -8,13 +8,24 @@ import type { CallOptions, Client, Session } from "../types.js";
 export interface Barrier {
   /**
    * Closes the barrier. With `session`, the barrier opens automatically when that session expires
-   * or is closed, so a crashed process cannot block the others. A barrier that was already closed
-   * without a session stays closed. Otherwise, only the session that closed it last counts.
+   * or is closed, so a crashed process cannot block the others. Rejects with `CONDITION_FAILED` if
+   * another session has closed the barrier. A barrier that is also closed without a session stays
+   * closed until `open` is called.
    */
   close(options?: CallOptions & { readonly session?: Session }): Promise<void>;
   open(options?: CallOptions): Promise<void>;
   /** Resolves as soon as the barrier is open. */
   wait(options?: Pick<CallOptions, "signal">): Promise<void>;
+}
+
+function closedByAnother(name: string, lease: string | undefined): HoldfastError {
+  return new HoldfastError({
+    code: "CONDITION_FAILED",
+    message:
+      `barrier ${name} is already closed by another session (lease ${lease}); ` +
+      "wait until it opens, or use a shared lock if several processes must keep others waiting",
+    details: { key: name, lease },
+  });
 }
 
 export function barrier(hf: Client, name: string): Barrier {
@@ -24,13 +35,18 @@ export function barrier(hf: Client, name: string): Barrier {
         await hf.kv.put(name, "closed", options);
         return;
       }
+      const { session, ...limits } = options;
+      // The lease cannot identify the session, which may have replaced it since an earlier call.
+      const value = `closed by session ${session.sessionId}`;
       for (;;) {
-        const closed = await hf.kv.get(name, options);
+        const closed = await hf.kv.get(name, limits);
         // The barrier was closed without a session, so it must not open when this session expires.
         if (closed !== null && closed.lease === undefined) return;
+        // A key has one lease. Taking it over could open the barrier while its closer works.
+        if (closed !== null && closed.value !== value) throw closedByAnother(name, closed.lease);
         try {
           const ifRevision = closed?.modRevision ?? "absent";
-          await hf.kv.put(name, "closed", { ...options, ifRevision });
+          await hf.kv.put(name, value, { ...options, ifRevision });
           return;
         } catch (error) {
           // Another client opened or closed the barrier in the meantime.
