@@ -63,12 +63,23 @@ func ListStep(prefix string) Step {
 // DeleteStep deletes key.
 func DeleteStep(key string) Step { return Step{kind: "delete", params: fields{"key": key}} }
 
-// DeletePrefixStep deletes all keys that begin with prefix, which must not be empty.
+// DeletePrefixStep deletes all keys that begin with prefix, except the keys of locks. The prefix
+// must not be empty. Later steps may put the deleted keys.
 func DeletePrefixStep(prefix string) Step {
 	if prefix == "" {
 		return Step{err: errEmptyPrefix()}
 	}
 	return Step{kind: "delete", params: fields{"prefix": prefix}}
+}
+
+// DeletePrefixAndLocksStep is like [DeletePrefixStep], but also deletes the keys of locks,
+// elections and job runs. Their holders lose them.
+func DeletePrefixAndLocksStep(prefix string) Step {
+	step := DeletePrefixStep(prefix)
+	if step.err == nil {
+		step.params["locks"] = true
+	}
+	return step
 }
 
 func encodeSteps(steps []Step) ([]fields, error) {
@@ -97,7 +108,7 @@ type StepResult struct {
 	// matched further keys that did not fit in the response.
 	Records []Record
 	More    bool
-	// Deleted is the number of keys that a DeleteStep or DeletePrefixStep has deleted.
+	// Deleted is the number of keys that a deleting step has deleted.
 	Deleted int
 	// Pushed describes the item of a [Queue.PushStep].
 	Pushed Pushed

@@ -175,10 +175,10 @@ describe("recipes", () => {
     expect(waiting).toEqual({ value: undefined });
   });
 
-  test("a latch opens when all have counted, and each of them counts once", async () => {
+  test.each(["start", "start/"])("the latch %s opens when all have counted once", async name => {
     const t = await begin();
     const client = t.connect();
-    const start = latch(client, "start", 3);
+    const start = latch(client, name, 3);
     const waiting = fateOf(start.wait());
     await start.countDown("a");
     await start.countDown("a");

@@ -65,8 +65,9 @@ def test_a_barrier_waits_idly_if_it_was_closed_before_the_history_begins(holdfas
     assert len(watches) <= 4
 
 
-def test_a_latch_counts_each_name_once(holdfast):
-    latch = holdfast.latch("loaded", 2)
+@pytest.mark.parametrize("name", ["loaded", "loaded/"])
+def test_a_latch_counts_each_name_once(holdfast, name):
+    latch = holdfast.latch(name, 2)
     latch.count_down("a")
     latch.count_down("a")
     with pytest.raises(WaitTimeout):

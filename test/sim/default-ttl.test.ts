@@ -31,7 +31,7 @@ async function withHolders() {
 test("a failover during a command of 5 s costs no holder its lock", async () => {
   const { cluster, admin, lost } = await withHolders();
   for (const node of cluster.nodes) node.pausesUntilMs = cluster.nowMs + 5_000;
-  admin.call("kv.delete", { prefix: "large/" }).catch(() => {});
+  admin.call("kv.delete", { prefix: "large/", locks: true }).catch(() => {});
   await cluster.run(100);
   cluster.nodes.find(node => node.leads)?.crash(true);
   await cluster.run(20_000);

@@ -58,6 +58,31 @@ test.each<[string, Command]>([
   expect(driver.machine.counters().keys).toBe(KEYS + 2);
 });
 
+describe("a step that keeps locks", () => {
+  const LOCKS = 1_000;
+  function locked(): Driver {
+    const driver = new Driver();
+    driver.do({ kind: "lease.grant", lease: "1", ttlMs: 9_000 });
+    for (let i = 0; i < LOCKS; i++)
+      driver.do({ kind: "lock.acquire", name: `d/${i}`, lease: "1", wait: true });
+    return driver;
+  }
+
+  test("stays within the budget of its entry", () => {
+    const driver = locked();
+    const copies = Array.from({ length: 1_000 }, () => ({
+      command: txn([{ op: "delete", span }]),
+    }));
+    const events = driver.apply(...copies);
+    expect(events.at(-1)).toMatchObject({ result: { kind: "refused" } });
+  });
+
+  test("counts them as scanned", () => {
+    const deletes = Array<TxnStep>(101).fill({ op: "delete", span });
+    expect(locked().do(txn(deletes))).toMatchObject({ code: "TOO_MANY_KEYS" });
+  });
+});
+
 test("a small command is not refused because of the refused commands before it", () => {
   const driver = filled();
   const wasteful = { command: txn([{ op: "delete", span }, FAILING]) };

@@ -75,7 +75,7 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
   "kv.delete": [
     inState("small", "longest key", () => ({ key: LONG_KEY, prev: true })),
     inState("small", "most keys", () => ({ prefix: "d/" }), deletable),
-    inState("empty", "most locks", () => ({ prefix: "d/" }), locksWithOwnLeases),
+    inState("empty", "most locks", () => ({ prefix: "d/", locks: true }), locksWithOwnLeases),
     inState("empty", "most keys with a TTL", () => ({ prefix: "d/" }), keysWithOwnLeases),
   ],
   "kv.compact": [
@@ -90,7 +90,12 @@ export const KEY_CASES: Cases<"kv" | "watch"> = {
     inState("small", "future revision", () => ({ revision: 2 ** 30 }), { mayFail: true }),
   ],
   "kv.txn": [
-    inState("empty", "most waiters", () => ({ success: [{ delete: { prefix: "d/" } }] }), longLine),
+    inState(
+      "empty",
+      "most waiters",
+      () => ({ success: [{ delete: { prefix: "d/", locks: true } }] }),
+      longLine,
+    ),
     inState("small", "most puts", world => ({
       success: times(STEPS, n => ({
         put: { key: padded(n, LIMITS.keyBytes), value: padded("", world.scaled(8_000)) },

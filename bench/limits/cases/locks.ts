@@ -52,7 +52,7 @@ const readers: { close(): void }[] = [];
 const gate = {
   async prepare(world: World): Promise<void> {
     for (const connection of readers.splice(0)) connection.close();
-    await world.call("kv.delete", { prefix: "gate" });
+    await world.call("kv.delete", { prefix: "gate", locks: true });
     const request = { name: `gate${world.unique()}`, ttlMs: HOUR_MS, waitMs: -1 };
     const { token } = (await world.call("lock.acquire", request)) as { readonly token: number };
     const reader = () => ({ ...request, mode: "shared" }) as const;

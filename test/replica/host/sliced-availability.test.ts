@@ -14,7 +14,7 @@ function withLocks(s = new Cluster(3, LIMITS)) {
   const admin = s.known({ token: ADMIN_TOKEN });
   const acquire = (n: number) => admin.call("lock.acquire", { name: `a/${n}`, ttlMs: 60_000 });
   s.results(...Array.from({ length: LOCKS }, (_, n) => acquire(n)));
-  return { s, deleteAll: () => admin.call("kv.delete", { prefix: "a/" }) };
+  return { s, deleteAll: () => admin.call("kv.delete", { prefix: "a/", locks: true }) };
 }
 
 const isMidEntry = (s: Cluster, node: number): boolean => s.log(node).host.isMidEntry?.() === true;

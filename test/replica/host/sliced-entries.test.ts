@@ -25,7 +25,7 @@ function halfDeleted(
   const acquire = (n: number) => owner.call("lock.acquire", { name: `a/${n}`, ttlMs: 60_000 });
   const grants = s.results(...Array.from({ length: locks }, (_, n) => acquire(n)));
   const { lease } = s.result(owner.call("lease.grant", { ttlMs: 1_000 }));
-  const deletion = client().call("kv.delete", { prefix: "a/" });
+  const deletion = client().call("kv.delete", { prefix: "a/", locks: true });
   const isHalfDone = (): boolean =>
     s.replicas.every(({ coordinator }) => coordinator.keysIn({ prefix: "a/" }) < locks - 5);
   const begin = (): void => void s.loop.runUntil(isHalfDone, 900);
@@ -289,7 +289,7 @@ test.each([
   const grant = s.result(holder.call("lock.acquire", { name: "other", lease }));
   s.logs.autoCommit = false;
   operator.call("lock.break", { key: (grant as { key: string }).key, force: true });
-  const deletion = owner.call("kv.delete", { prefix: "a/" });
+  const deletion = owner.call("kv.delete", { prefix: "a/", locks: true });
   const keepAlive = () => holder.call("lease.keepalive", { lease });
   const early = isEarly ? keepAlive() : null;
   s.loop.advance(10);

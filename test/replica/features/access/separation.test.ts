@@ -180,7 +180,7 @@ test.each(Object.entries(CALLS))("%s reveals nothing of the other team", (operat
   s.loop.advance(4_000);
   s.do("lock.release", { key: held.key }, client);
   s.do("kv.put", { key: "a/secret-key", value: "later" }, client);
-  s.do("kv.delete", { prefix: "a/" }, client);
+  s.do("kv.delete", { prefix: "a/", locks: true }, client);
   s.loop.advance(1_000);
   const outcomes = calls.map(({ outcome }) => outcome);
   expect(outcomes).not.toContain(null);

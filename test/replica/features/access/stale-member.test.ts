@@ -319,7 +319,7 @@ test("a lost probe is repeated during a large delete", () => {
   const acquire = (n: number) => owner.call("lock.acquire", { name: `a/${n}`, ttlMs: 60_000 });
   s.results(...Array.from({ length: 600 }, (_, n) => acquire(n)));
   const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-  const deletion = owner.call("kv.delete", { prefix: "a/" });
+  const deletion = owner.call("kv.delete", { prefix: "a/", locks: true });
   s.loop.advance(30);
   losing(RPC.keepAlive)(s);
   const renewal = s.client(3).call("lease.keepalive", { lease });
