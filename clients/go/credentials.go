@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"strings"
@@ -111,7 +112,7 @@ func (s *settings) tlsConfig() (*tls.Config, error) {
 	}
 	config := new(tls.Config)
 	if path := os.Getenv("HOLDFAST_CACERT"); path != "" {
-		pem, err := readText("CA file", path)
+		pem, err := readText("CA file", path, maxPEMFileBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -131,11 +132,11 @@ func (s *settings) tlsConfig() (*tls.Config, error) {
 }
 
 func readKeyPair(certPath, keyPath string) (pair tls.Certificate, err error) {
-	cert, err := readText("certificate file", certPath)
+	cert, err := readText("certificate file", certPath, maxPEMFileBytes)
 	if err != nil {
 		return pair, err
 	}
-	key, err := readText("key file", keyPath)
+	key, err := readText("key file", keyPath, maxPEMFileBytes)
 	if err != nil {
 		return pair, err
 	}
@@ -150,7 +151,7 @@ func readKeyPair(certPath, keyPath string) (pair tls.Certificate, err error) {
 }
 
 func readToken(path string) (string, error) {
-	text, err := readText("token file", path)
+	text, err := readText("token file", path, maxTokenFileBytes)
 	token := withoutInvisible(text)
 	switch {
 	case err != nil:
@@ -176,14 +177,29 @@ func withoutInvisible(text string) string {
 	}, text))
 }
 
+const (
+	// A node accepts no larger request headers.
+	maxTokenFileBytes = 16 << 10
+	// A system's bundle of all public CAs is smaller than 1 MiB.
+	maxPEMFileBytes = 64 << 20
+)
+
 var errEmpty = errors.New("empty")
 
 // readText returns the trimmed text of a file. It accepts the byte order marks and the UTF-16 that
 // Windows programs write.
-func readText(what, path string) (string, error) {
-	raw, err := os.ReadFile(path)
+func readText(what, path string, maxBytes int) (string, error) {
+	file, err := os.Open(path)
 	if err != nil {
 		return "", fmt.Errorf("cannot read the %s: %w", what, err)
+	}
+	defer file.Close()
+	raw, err := io.ReadAll(io.LimitReader(file, int64(maxBytes)+1))
+	if err != nil {
+		return "", fmt.Errorf("cannot read the %s: %w", what, err)
+	}
+	if len(raw) > maxBytes {
+		return "", fmt.Errorf("the %s %s is larger than %d KiB; check the path", what, path, maxBytes>>10)
 	}
 	text := string(raw)
 	switch {

@@ -73,7 +73,9 @@ export type { EndReason, GrantRef, Guard, Holder, KeyRecord, Leader } from "./sh
 export {
   decodeText,
   encodingOf,
+  fileBytes,
   fileText,
+  MAX_TOKEN_FILE_BYTES,
   markedEncoding,
   pemText,
   tokenText,

@@ -1,7 +1,7 @@
 /**
  * Decodes the text files that users pass to a node, a command or a client. Editors on Windows add a
- * byte order mark and CRLF line endings, and PowerShell's `>` writes UTF-16. This module performs
- * no I/O, so that nodes, commands and clients can all use it.
+ * byte order mark and CRLF line endings, and PowerShell's `>` writes UTF-16. This module imports
+ * nothing, so that nodes, commands and clients can all use it.
  */
 declare const TextDecoder: new (
   encoding: string,
@@ -78,6 +78,32 @@ export function fileText(name: string, bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
   if (encoding === "UTF-32") throw new Error(`${name} ${UTF_32}`);
   return new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+}
+
+/** The functions of `node:fs` that {@link fileBytes} needs. */
+interface Files {
+  openSync(path: string, flags: "r"): number;
+  readSync(descriptor: number, buffer: Uint8Array): number;
+  closeSync(descriptor: number): void;
+}
+
+/** A node accepts no larger request headers. */
+export const MAX_TOKEN_FILE_BYTES = 16_384;
+
+/** Reads one byte past the limit at most, because `path` may name a huge file or an endless pipe. */
+export function fileBytes(fs: Files, path: string, maxBytes: number): Uint8Array {
+  const bytes = new Uint8Array(maxBytes + 1);
+  const descriptor = fs.openSync(path, "r");
+  try {
+    for (let length = 0; length <= maxBytes; ) {
+      const count = fs.readSync(descriptor, bytes.subarray(length));
+      if (count === 0) return bytes.subarray(0, length);
+      length += count;
+    }
+  } finally {
+    fs.closeSync(descriptor);
+  }
+  throw new Error(`${path} is larger than the limit of ${maxBytes / 1024} KiB; check the path`);
 }
 
 /** NUL indicates a wrong encoding, and tabs and line ends separate words, so those are kept. */

@@ -6,9 +6,9 @@
  *     data-dir: /var/lib/holdfast
  *     listen-client-urls: [http://10.0.0.1:2379, http://127.0.0.1:2379]
  */
-import { existsSync, readFileSync } from "node:fs";
+import * as fs from "node:fs";
 import { resolve } from "node:path";
-import { fileText } from "holdfast-protocol";
+import { fileBytes, fileText } from "holdfast-protocol";
 import { isMap, LineCounter, type Node, type Pair, parseDocument, type YAMLMap } from "yaml";
 import { nearest } from "../api/calls/similar.js";
 import { IDENTITY_NAME } from "../storage/names.js";
@@ -123,7 +123,7 @@ function problemWith(name: string, text: string | null, earlier?: string): strin
 
 /** Earlier releases read `data-dir: null` as a directory name, so a member's data may be there. */
 function problemWithNull(name: string, word: string | null): string | null {
-  if (name !== "data-dir" || word === null || !existsSync(resolve(word, IDENTITY_NAME)))
+  if (name !== "data-dir" || word === null || !fs.existsSync(resolve(word, IDENTITY_NAME)))
     return null;
   return (
     `data-dir: ${word} selects the default directory, but ./${word} contains a member's data; ` +
@@ -131,9 +131,12 @@ function problemWithNull(name: string, word: string | null): string | null {
   );
 }
 
+/** The YAML parser needs many times the size of its input in memory. */
+const MAX_FILE_BYTES = 1_048_576;
+
 function read(file: string): string {
   try {
-    return fileText(file, readFileSync(file));
+    return fileText(file, fileBytes(fs, file, MAX_FILE_BYTES));
   } catch (error) {
     const why =
       "syscall" in (error as Error) ? unreadable(file, error as Error) : (error as Error).message;

@@ -73,6 +73,7 @@ def test_an_empty_token_file_is_no_token_and_is_named_once(content, tmp_path, mo
     [
         ("abc".encode("utf-16-le"), "unknown encoding"),
         (b"abc\ndef\n", "several lines"),
+        pytest.param(b"x" * 16_385, "larger than 16 KiB", id="huge"),
     ],
 )
 def test_an_unusable_token_file_is_named(content, cause, tmp_path):

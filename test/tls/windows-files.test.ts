@@ -66,6 +66,7 @@ test("an empty token file is named in a warning, and one with other text is reje
     warn.mockRestore();
   }
   await expect(tokenIn(saved("two", "# web\nhfk_abc\n"))).rejects.toThrow("only a token");
+  await expect(tokenIn(saved("huge", "x".repeat(16_385)))).rejects.toThrow("limit of 16 KiB");
 });
 
 test.each(["200b", "feff", "2060", "ad", "a0", "202f", "1a", "7f"])(

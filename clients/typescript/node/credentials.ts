@@ -1,6 +1,6 @@
 /** Reads credentials from the same environment variables as the `holdfast` command. */
-import { readFileSync } from "node:fs";
-import { tokenText, withoutInvisible } from "holdfast-protocol";
+import * as fs from "node:fs";
+import { fileBytes, MAX_TOKEN_FILE_BYTES, tokenText, withoutInvisible } from "holdfast-protocol";
 import type { ConnectOptions } from "../core/index.js";
 
 type Credentials = Pick<ConnectOptions, "token" | "user" | "password">;
@@ -21,7 +21,7 @@ export function withCredentials(options: ConnectOptions, variables: NodeJS.Proce
 function tokenReader(file: string): () => Promise<string> {
   let hasWarned = false;
   return async () => {
-    const token = tokenText(file, readFileSync(file));
+    const token = tokenText(file, fileBytes(fs, file, MAX_TOKEN_FILE_BYTES));
     if (token === "" && !hasWarned) {
       hasWarned = true;
       process.emitWarning(`the token file ${file} is empty, so the client sends no token`, {

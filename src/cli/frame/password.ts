@@ -3,16 +3,26 @@
  * and client certificates.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { readFileSync } from "node:fs";
+import * as fs from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
 import type { SecureContextOptions } from "node:tls";
 import { HoldfastError } from "holdfast-client";
-import { fileText, pemText, tokenText, withoutInvisible } from "holdfast-protocol";
+import {
+  fileBytes,
+  fileText,
+  MAX_TOKEN_FILE_BYTES,
+  pemText,
+  tokenText,
+  withoutInvisible,
+} from "holdfast-protocol";
 
 type Variables = NodeJS.ProcessEnv;
 
 const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+
+/** Stops an endless input. A node accepts only far shorter passwords. */
+const MAX_LINE_BYTES = 65_536;
 
 const NO_PASSWORD = "no password was given: type it, or write it to standard input";
 
@@ -22,6 +32,7 @@ export async function firstLine(input: AsyncIterable<Buffer>): Promise<string> {
   for await (const piece of input) {
     bytes = Buffer.concat([bytes, piece]);
     if (fileText("standard input", bytes).includes("\n")) break;
+    if (bytes.length > MAX_LINE_BYTES) throw noPassword("the password is too long");
   }
   if (bytes.length === 0) throw noPassword(NO_PASSWORD);
   const [line = ""] = fileText("standard input", bytes).split("\n");
@@ -65,9 +76,10 @@ export async function newPassword(user: string): Promise<string> {
   throw noPassword("the passwords do not match; nothing was changed");
 }
 
-const readToken = (file: string): string => tokenText(file, readFileSync(file));
+const readToken = (file: string): string =>
+  tokenText(file, fileBytes(fs, file, MAX_TOKEN_FILE_BYTES));
 
-export const readPem = (file: string): string => pemText(file, readFileSync(file));
+export const readPem = (file: string): string => pemText(file, fs.readFileSync(file));
 
 /**
  * Fails early if the token file is unreadable. The client would otherwise treat the error as

@@ -12,16 +12,19 @@ from pathlib import Path
 from ._core.text import without_invisible
 
 MAX_PRIVATE_CAS = 8
+# A node accepts no larger request headers.
+MAX_TOKEN_FILE_BYTES = 16_384
 
 
 class UnusableFile(ValueError):
     """A file cannot be used. The message names the file and describes the problem."""
 
 
-def _read(what: str, path: str) -> tuple[bytes, str]:
+def _read(what: str, path: str, max_bytes: int = -1) -> tuple[bytes, str]:
     """Returns the contents of the file, both as bytes and as text."""
     try:
-        raw = Path(path).read_bytes()
+        with Path(path).open("rb") as file:
+            raw = file.read(max_bytes)
     except OSError as error:
         raise UnusableFile(f"cannot read the {what} {path}: {error.strerror}") from None
     # Windows PowerShell writes UTF-16 with a byte order mark when output is redirected.
@@ -31,7 +34,11 @@ def _read(what: str, path: str) -> tuple[bytes, str]:
 
 
 def read_token(path: str) -> str:
-    token = without_invisible(_read("token file", path)[1])
+    raw, text = _read("token file", path, MAX_TOKEN_FILE_BYTES + 1)
+    if len(raw) > MAX_TOKEN_FILE_BYTES:
+        limit = f"{MAX_TOKEN_FILE_BYTES // 1024} KiB"
+        raise UnusableFile(f"the token file {path} is larger than {limit}; check the path")
+    token = without_invisible(text)
     if "\0" in token or "\ufffd" in token:
         raise UnusableFile(f"the token file {path} has an unknown encoding; save it as UTF-8")
     if "\n" in token:

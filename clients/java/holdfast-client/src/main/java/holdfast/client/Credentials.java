@@ -13,6 +13,9 @@ import java.util.concurrent.atomic.AtomicBoolean;
  * supplier cannot delay a renewal.
  */
 final class Credentials {
+  /** A node accepts no larger request headers. */
+  private static final int MAX_TOKEN_FILE_BYTES = 16_384;
+
   /** Returns a token, or an empty string if there is none. */
   interface Source {
     String token() throws IOException;
@@ -53,7 +56,7 @@ final class Credentials {
   }
 
   static Credentials file(Path file) {
-    Credentials credentials = rotating(() -> Texts.read("token file", file));
+    Credentials credentials = rotating(() -> Texts.read("token file", file, MAX_TOKEN_FILE_BYTES));
     if (credentials.header == null) {
       Threads.LOG.log(
           WARNING, "the token file " + file + " is empty, so the client sends no token");

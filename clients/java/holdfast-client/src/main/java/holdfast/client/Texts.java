@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -14,6 +15,9 @@ final class Texts {
   private static final Pattern INVISIBLE =
       Pattern.compile("[\\p{Cc}\\p{Cf}\\p{Z}&&[^\\x00\\t\\n\\r ]]");
 
+  /** A system's bundle of all public CAs is smaller than 1 MiB. */
+  private static final int MAX_FILE_BYTES = 64 << 20;
+
   private Texts() {}
 
   /** Trims a token or URL, and removes characters such as zero-width and non-breaking spaces. */
@@ -23,11 +27,20 @@ final class Texts {
 
   /** Accepts the byte order marks and the UTF-16 that Windows programs write. */
   static String read(String what, Path file) throws IOException {
+    return read(what, file, MAX_FILE_BYTES);
+  }
+
+  /** Reads one byte past the limit at most, because the file may be huge or endless. */
+  static String read(String what, Path file, int maxBytes) throws IOException {
     byte[] bytes;
-    try {
-      bytes = Files.readAllBytes(file);
+    try (InputStream input = Files.newInputStream(file)) {
+      bytes = input.readNBytes(maxBytes + 1);
     } catch (IOException e) {
       throw new IOException("cannot read the " + what + ": " + e, e);
+    }
+    if (bytes.length > maxBytes) {
+      throw new IOException(
+          "the " + what + " " + file + " is larger than " + maxBytes / 1024 + " KiB; check the path");
     }
     boolean isUtf16 = bytes.length >= 2 && (bytes[0] & 0xfe) == 0xfe && (bytes[0] ^ bytes[1]) == 1;
     return withoutInvisible(new String(bytes, isUtf16 ? UTF_16 : UTF_8));

@@ -134,6 +134,8 @@ class SettingsTest {
     assertInvalid(with("AUTH_TOKEN", "a\r\nX-Header: b"), "several lines");
     assertInvalid(with().tokenFile(text), "unknown encoding");
     assertInvalid(with().tokenFile(directory.resolve("missing")), "cannot read the token file");
+    Path huge = Files.writeString(directory.resolve("huge"), "x".repeat(16_385));
+    assertInvalid(with().tokenFile(huge), "larger than 16 KiB");
     assertInvalid(with("USER", "u"), "password");
     assertInvalid(with("ENDPOINTS", "a").caFile(text), "contains no certificate");
     assertInvalid(with().ttl(ofSeconds(10)).margin(ofSeconds(6)), "half of the TTL");
