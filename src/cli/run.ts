@@ -2,9 +2,10 @@
 import { readFileSync } from "node:fs";
 import { Command } from "commander";
 import { buildVersion } from "holdfast-protocol";
+import { encodingProblem } from "./argument-encoding.js";
 import { split } from "./command-line.js";
 import { CLUSTER, commandsFor, OTHERS } from "./command-table.js";
-import { warn, withUsageCode } from "./frame/program.js";
+import { withUsageCode } from "./frame/program.js";
 import { endWithOutput } from "./frame/reader.js";
 
 const version = (): string =>
@@ -16,10 +17,6 @@ before or after the command name.
 Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.
 Every node serves a web UI at /ui, by default http://127.0.0.1:2379/ui.
 The manual is at /docs/, by default http://127.0.0.1:2379/docs/.`;
-
-const NOT_UTF_8 =
-  "an argument contains U+FFFD, which replaces bytes that are not valid UTF-8; convert the " +
-  "argument with iconv, or pass a value on standard input";
 
 /**
  * Commands that users of other tools may try. Without special handling, commander would suggest
@@ -65,9 +62,11 @@ export async function run(argv: readonly string[]): Promise<void> {
   process.stderr.on("error", () => {});
   // Treat an empty variable as unset.
   if (process.env.HOLDFAST_ENDPOINTS === "") delete process.env.HOLDFAST_ENDPOINTS;
-  // Node has already replaced the invalid bytes, so the original cannot be passed on.
-  if (process.stderr.isTTY && argv.some(word => word.includes("\ufffd"))) warn(NOT_UTF_8);
   const { own, afterDashes } = split(argv);
   const holdfast = await program(own[0] ?? "", afterDashes);
+  const problem = encodingProblem();
+  // The command itself reports the error, because its exit code and JSON format apply.
+  if (problem !== null)
+    holdfast.hook("preAction", (_, command) => command.error(`error: ${problem}`));
   await holdfast.parseAsync([...own], { from: "user" });
 }

@@ -107,46 +107,19 @@ test("a listing reads all pages at one revision, and stops at its limit", async 
     });
 });
 
-describe("put with an empty input", () => {
-  test("warns if it erases a value, and the advice restores every byte", async () => {
-    const old = Uint8Array.of(0xff, 0, 10);
-    await hf.kv.put("db url", old, { ttlMs: 600_000 });
-    const { code, err } = await run("put", "db url");
-    expect([code, (await hf.kv.get("db url"))?.value]).toEqual([0, ""]);
-    expect(err).toMatch(/db url is now empty.*had an expiry/s);
-    const advice = /^holdfast: {3}(holdfast get .*)$/m.exec(err)![1]!;
-    const command = ["sh", "-c", advice.replaceAll("holdfast", typed())];
-    expect(await holdfast([], { endpoints, command })).toMatchObject({ code: 0 });
-    expect(Uint8Array.from((await hf.kv.get("db url"))!.bytes)).toEqual(old);
-  });
-
-  test("succeeds, and reveals nothing, for a user who may not read the key", async () => {
-    const secured = await Cluster.start(1);
-    onTestFinished(() => secured.close());
-    const post = (path: string, body: object) => secured.nodes[0]!.post(`/v1/${path}`, body);
-    await post("kv/put", { key: "secret", value: "old" });
-    for (const user of ["root", "ana"]) await post("user/add", { user });
-    await post("role/add", { role: "writers" });
-    await post("role/grant", { role: "writers", key: "secret", verbs: ["write"] });
-    await post("user/grant", { user: "ana", role: "writers" });
-    const { token } = (await post("token/create", { user: "ana" })).body;
-    await post("auth/configure", { mode: "on" });
-    const asAna = (...args: string[]) =>
-      holdfast([...args, "--auth-token", String(token)], { endpoints: secured.endpoints.join() });
-    expect((await asAna("get", "secret")).err).toContain("PERMISSION_DENIED");
-    expect(await asAna("put", "secret")).toMatchObject({ code: 0, err: "" });
-  });
-
-  test("is silent for a new or empty key, and if the empty value was given", async () => {
-    for (const _ of ["new", "empty"]) expect((await run("put", "flag")).err).toBe("");
-    for (const given of [[""], ["--file", "/dev/null"]]) {
-      await hf.kv.put("flag", "set");
-      expect(await run("put", "flag", ...given)).toMatchObject({ code: 0, err: "" });
-    }
-  });
-});
-
 describe("leases", () => {
+  test("survive put --keep-lease, which needs an existing key", async () => {
+    const { lease } = await hf.leases.grant({ ttlMs: 60_000 });
+    await hf.call("kv.put", { key: "api/web1", value: "1", lease });
+    expect((await run("put", "api/web1", "5", "--keep-lease")).code).toBe(0);
+    expect(await hf.kv.get("api/web1")).toMatchObject({ value: "5", lease });
+    for (const other of [["--ttl", "1m"], ["--lease", lease], ["--if-absent"]])
+      expect((await run("put", "api/web1", "6", "--keep-lease", ...other)).code).toBe(2);
+    await hf.call("lease.revoke", { lease });
+    expect((await run("put", "api/web1", "7", "--keep-lease")).code).toBe(1);
+    expect(await hf.kv.get("api/web1")).toBeNull();
+  });
+
   test("are accepted as etcdctl prints them", async () => {
     const { lease } = await hf.leases.grant({ ttlMs: 60_000 });
     const padded = lease.padStart(16, "0");

@@ -77,12 +77,9 @@ test("a script's unused TLS key is accepted in silence", async () => {
   expect(await queue(`purge scripted ${id} --key order-7`)).toMatchObject({ code: 0, err: "" });
 });
 
-test("only a terminal warns of an unused --key and of an argument that is not UTF-8", async () => {
+test("only a terminal warns of an unused --key", async () => {
   const push = typed("queue", "push", "typed");
   expect(await shownBy(`${push} 1 --key order-7`)).toMatch(/selects no item.*use --dedupe/);
-  const latin1 = `${push} "$(printf 'M\\374ller')"`;
-  expect(await shownBy(latin1)).toContain("not valid UTF-8");
-  expect(await shownBy(`${latin1} 2>&1 | cat`)).not.toContain("UTF-8");
   expect(await shownBy(`${push} Müller`)).not.toContain("holdfast:");
 });
 

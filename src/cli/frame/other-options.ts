@@ -15,6 +15,7 @@ const OPTIONS: Readonly<Record<string, string>> = {
   "--rev": "use --from with watch; to read an old revision, use etcdctl with the same endpoints",
   "--from-key": ETCDCTL,
   "--prev-kv": ETCDCTL,
+  "--ignore-lease": "use --keep-lease",
   "--command-timeout": TIMEOUT,
   "--dial-timeout": TIMEOUT,
   "--insecure-transport": "begin the endpoints with http:// or https:// instead",
@@ -28,6 +29,10 @@ const EXCLUSIVE = "omit it, because locks are exclusive unless you use --shared"
 /** Matches the error that results from omitting `--` before the command to run. */
 const UNMARKED = /too many arguments for '(once|elect|watch|work)'/;
 const BEHIND = "put the command to run after --, as in holdfast lock jobs/42 -- ./job.sh";
+
+/** The commands that store an argument. An unknown option may be a value such as `-Xmx1g`. */
+const WRITERS: ReadonlySet<string> = new Set(["put", "append", "push"]);
+const DASHED = "to pass a name or value that begins with a dash, put -- before it";
 
 /** Advice for flock's options. It applies to the commands that run CMD. */
 const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
@@ -75,5 +80,7 @@ export function withAdvice(original: string, isRunner: boolean, commandName = ""
   const options = isRunner && Object.hasOwn(FLOCK_OPTIONS, option) ? FLOCK_OPTIONS : OPTIONS;
   const isUnmarked = UNMARKED.test(message);
   const advice = isUnmarked ? BEHIND : Object.hasOwn(options, option) ? options[option] : undefined;
-  return advice === undefined ? message : appended(message, advice);
+  if (advice !== undefined) return appended(message, advice);
+  const mayBeValue = WRITERS.has(commandName) && message.includes("unknown option");
+  return mayBeValue ? `${message.trimEnd()}\n(${DASHED})\n` : message;
 }

@@ -6,6 +6,7 @@ import { randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { resolve } from "node:path";
+import { LIMITS } from "holdfast-protocol";
 import { printableJson, withBytes } from "../frame/output/json.js";
 import { readInput } from "./input.js";
 
@@ -60,11 +61,17 @@ function keyIn(line: string): KeyValue | null {
   }
 }
 
+/** JSON needs up to six characters for a byte. The rest is room for the names of the fields. */
+const MAX_LINE_BYTES = 7 * (LIMITS.keyBytes + LIMITS.valueBytes);
+
 /** Reads a file of {@link saveKeys}. The messages of thrown errors are meant for the user. */
 export async function loadKeys(path: string): Promise<KeyValue[]> {
-  const { buffer, byteOffset, length } = await readInput(path);
   // The file may be longer than the longest string.
-  let rest = Buffer.from(buffer, byteOffset, length);
+  let rest = await readInput(path, {
+    checkLine(bytes) {
+      if (bytes > MAX_LINE_BYTES) throw new Error(`${path} is not a file that undelete has saved`);
+    },
+  });
   const keys: KeyValue[] = [];
   for (let number = 1; rest.length > 0; number++) {
     const end = rest.indexOf("\n") + 1 || rest.length;

@@ -1,8 +1,8 @@
 /** The value and the expiry of a key, as `put` and `append` take them. */
 import { type Command, Option } from "commander";
-import { type CommonOptions, complain, say } from "../frame/context.js";
+import { type CommonOptions, complain } from "../frame/context.js";
 import { leaseId, ttlMs } from "../frame/program.js";
-import { noteOnValue, readInput } from "./input.js";
+import { valueFrom } from "./input.js";
 
 export interface WriteOptions extends CommonOptions {
   readonly file?: string;
@@ -19,7 +19,7 @@ export interface Written {
 export const withValue = (command: Command): Command =>
   command
     .argument("[value]", "the value (default or -: read from standard input)")
-    .option("--file <path>", "read the value from this file")
+    .option("--file <path>", "read the value from this file, which may be empty")
     .addOption(
       new Option("--ttl <duration>", "delete the key after this time (1s to 24h)").argParser(ttlMs),
     )
@@ -32,12 +32,6 @@ function misuse(text: string | undefined, { file, lease, ttl }: WriteOptions): s
   return null;
 }
 
-async function valueFrom(text: string | undefined, file?: string): Promise<string | Uint8Array> {
-  if (text !== undefined && text !== "-") return text;
-  if (file === undefined && process.stdin.isTTY) say("type the value, then press Ctrl-D");
-  return readInput(file);
-}
-
 /** Returns the parameters of the write, or prints an error and returns the exit code. */
 export async function writtenFrom(
   text: string | undefined,
@@ -45,15 +39,9 @@ export async function writtenFrom(
 ): Promise<Written | number> {
   const wrong = misuse(text, options);
   if (wrong !== null) return complain(wrong, options);
-  const { file, lease, ttl } = options;
-  let value: string | Uint8Array;
-  try {
-    value = await valueFrom(text, file);
-  } catch (error) {
-    return complain(`--file: ${error instanceof Error ? error.message : error}`, options);
-  }
-  const note = noteOnValue(value);
-  if (note !== null) say(note);
+  const { lease, ttl } = options;
+  const value = await valueFrom(text, options);
+  if (typeof value === "number") return value;
   return {
     value,
     ...(ttl === undefined ? {} : { ttlMs: ttl }),

@@ -1,10 +1,13 @@
 /** Splits the input of `queue push --lines` into items. Items are bytes and need not be JSON. */
 import { isUtf8 } from "node:buffer";
 import { decodeText, encodingOf, markedEncoding } from "holdfast-protocol";
+import { checkValueSize, readInput } from "../kv/input.js";
 
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const UTF_8_MARK_BYTES = 3;
+/** The whole input is examined as one string, and Node has no longer strings. */
+const MAX_INPUT_MIB = 512;
 
 export interface Lines {
   readonly items: readonly Uint8Array[];
@@ -55,6 +58,7 @@ function* linesIn(input: Buffer): Generator<Line> {
     const found = input.indexOf(separator, at);
     const end = found < 0 ? input.length : found;
     const bytes = input.subarray(at, input[end - 1] === CARRIAGE_RETURN ? end - 1 : end);
+    checkValueSize(`line ${number}`, bytes.length);
     const text = bytes.toString().trim();
     if (text !== "") yield { number, bytes, kind: kindOf(text) };
     at = end + 1;
@@ -67,7 +71,8 @@ const described = (lines: readonly Line[]): string =>
 /**
  * Splits the input into items. Lines that start with `#` or `//` are skipped as comments only if
  * all other lines are JSON objects or arrays. In plain text, a line such as `#general` is therefore
- * an ordinary item. Throws if the input appears to be UTF-16 but cannot be decoded.
+ * an ordinary item. Throws if the input appears to be UTF-16 but cannot be decoded, or if a
+ * line is too long.
  */
 export function itemsIn(input: Uint8Array): Lines {
   const bytes = withoutEncoding(input);
@@ -93,4 +98,17 @@ export function itemsIn(input: Uint8Array): Lines {
   else if (others.length > 0 && json.length > 0)
     notes.push(`some lines are JSON, but others are pushed as plain text: ${described(others)}`);
   return { items: (skipsComments ? json : lines).map(line => line.bytes), notes };
+}
+
+/** Reads the items from a file, or from standard input if `file` is `-` or undefined. */
+export async function readLines(file: string | undefined): Promise<Lines> {
+  const input = await readInput(file, {
+    checkSize(bytes) {
+      if (bytes > MAX_INPUT_MIB * 2 ** 20)
+        throw new Error(`--lines reads at most ${MAX_INPUT_MIB} MiB; split the input`);
+    },
+    // A line in UTF-16 can be twice as long as its item, and may include a byte order mark.
+    checkLine: bytes => checkValueSize("a line", bytes / 2 - 1),
+  });
+  return itemsIn(input);
 }

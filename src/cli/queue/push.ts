@@ -3,8 +3,8 @@ import { type Command, Option } from "commander";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { action, clusterCommand, durationMs } from "../frame/program.js";
-import { noteOnValue, readInput } from "../kv/input.js";
-import { itemsIn, type Lines } from "./lines.js";
+import { reportInputError, valueFrom } from "../kv/input.js";
+import { type Lines, readLines } from "./lines.js";
 import { type Labels, label, wallTimeMs } from "./values.js";
 
 const DEDUPE_MODES = {
@@ -100,8 +100,6 @@ async function pushOne(
   value: string | Uint8Array,
   options: PushOptions,
 ): Promise<number> {
-  const note = noteOnValue(value);
-  if (note !== null) say(note);
   const pushed = await client.call("queue.push", { name, value, ...fieldsOf(options) });
   if (!("id" in pushed)) throw new Error("unexpected response to pushing a single item");
   if (json) printJson(pushed);
@@ -114,7 +112,7 @@ export function push(): Command {
   const command = clusterCommand("push", "Add one or more items to a queue.")
     .argument("<name>")
     .argument("[value]", "the value (default or -: read from standard input)")
-    .option("--file <path>", "read the value from this file")
+    .option("--file <path>", "read the value from this file, which may be empty")
     .option(
       "--lines",
       "push each line of the input as an item, except blank lines and comments " +
@@ -168,18 +166,13 @@ export function push(): Command {
       return complain("--max-delay needs --dedupe-mode latest", options);
     if (dedupeFor && options.dedupeMode === "latest")
       return complain("--dedupe-for does not apply to the mode latest; use --delay", options);
-    let value: string | Uint8Array;
-    let split: Lines | null;
-    try {
-      value = isInput ? await readInput(file) : text;
-      split = lines && typeof value !== "string" ? itemsIn(value) : null;
-    } catch (error) {
-      return complain(`--file: ${error instanceof Error ? error.message : error}`, options);
+    if (lines) {
+      const split = await readLines(file).catch(error => reportInputError(error, options));
+      if (typeof split === "number") return split;
+      return withContext(options, context => pushLines(context, name, split, options));
     }
-    return withContext(options, context =>
-      split !== null
-        ? pushLines(context, name, split, options)
-        : pushOne(context, name, value, options),
-    );
+    const value = await valueFrom(text, options);
+    if (typeof value === "number") return value;
+    return withContext(options, context => pushOne(context, name, value, options));
   });
 }
