@@ -1,4 +1,5 @@
 /** The counter recipe, over a whole cluster in memory. */
+import { readFileSync } from "node:fs";
 import { type Client, counter } from "holdfast-client";
 import { describe, expect, test, vi } from "vitest";
 import { CLIENT_CONTEXT, type ClientContext } from "../../clients/typescript/core/context.js";
@@ -24,10 +25,23 @@ describe("a counter rejects, and leaves the key unchanged,", () => {
 
   test("a sum that overflows", async () => {
     const n = counter((await begin()).connect(), "n");
-    await n.add(Number.MAX_VALUE);
-    await expect(n.add(Number.MAX_VALUE)).rejects.toMatchObject(INVALID);
-    expect(await n.get()).toBe(Number.MAX_VALUE);
+    await n.add(Number.MAX_SAFE_INTEGER);
+    await expect(n.add(Number.MAX_SAFE_INTEGER)).rejects.toMatchObject(INVALID);
+    expect(await n.get()).toBe(Number.MAX_SAFE_INTEGER);
   });
+});
+
+test("a counter accepts the texts that all clients accept, and stores exact sums", async () => {
+  const hf = (await begin()).connect();
+  const vectors = new URL("../../clients/conformance/counters.json", import.meta.url);
+  for (const { stored, delta, sum } of JSON.parse(readFileSync(vectors, "utf8"))) {
+    await hf.kv.put("n", stored);
+    const result = await counter(hf, "n")
+      .add(delta)
+      .catch(({ code }) => code);
+    expect(result, stored).toBe(sum === null ? INVALID.code : Number(sum));
+    expect((await hf.kv.get("n"))?.value).toBe(sum ?? stored);
+  }
 });
 
 test("a counter reads a number that a shell script has written with a line ending", async () => {

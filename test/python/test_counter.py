@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import json
+from pathlib import Path
 
 import pytest
 from until import soon
@@ -42,7 +44,7 @@ def writes(monkeypatch):
     return seen
 
 
-@pytest.mark.parametrize("value", ["1,000", "nan", "inf", ""])
+@pytest.mark.parametrize("value", ["1,000", "nan", "inf"])
 def test_a_value_that_is_no_finite_number_stays_unchanged(holdfast, value):
     holdfast.kv.put("n", value)
     with pytest.raises(HoldfastError, match="the key of a counter"):
@@ -50,11 +52,24 @@ def test_a_value_that_is_no_finite_number_stays_unchanged(holdfast, value):
     assert holdfast.kv.get("n").value == value
 
 
+def test_the_texts_that_all_clients_accept_give_exact_sums(holdfast):
+    vectors = Path(__file__).parents[2] / "clients/conformance/counters.json"
+    for one in json.loads(vectors.read_bytes()):
+        holdfast.kv.put("n", one["stored"])
+        if one["sum"] is None:
+            with pytest.raises(HoldfastError, match="must be"):
+                holdfast.counter("n").add(one["delta"])
+        else:
+            total, expected = holdfast.counter("n").add(one["delta"]), json.loads(one["sum"])
+            assert (total, type(total)) == (expected, type(expected))
+        assert holdfast.kv.get("n").value == (one["sum"] or one["stored"])
+
+
 def test_a_sum_that_overflows_is_not_stored(holdfast):
-    holdfast.counter("n").add(1e308)
-    with pytest.raises(HoldfastError, match="finite sum"):
-        holdfast.counter("n").add(1e308)
-    assert holdfast.counter("n").get() == 1e308
+    holdfast.counter("n").add(2**53 - 1)
+    with pytest.raises(HoldfastError, match="small enough"):
+        holdfast.counter("n").add(2**53 - 1)
+    assert holdfast.counter("n").get() == 2**53 - 1
 
 
 def test_concurrent_additions_take_one_write_each(run, writes):

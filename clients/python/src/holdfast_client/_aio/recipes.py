@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Awaitable
-from contextlib import suppress
 from typing import TypeVar, Union
 
+from .._decimals import LARGEST, decimal_of, format_decimal, is_in_range, number_of, parse_decimal
 from .._durations import Duration, ms_of
 from .._private import HidesInternals
 from ..errors import HoldfastError, LockLost, WaitTimeout, invalid
@@ -24,6 +24,7 @@ T = TypeVar("T")
 Number = Union[int, float]
 _MEMBERS = "members/"
 _ROUND = "round"
+_RANGE = f"from {-LARGEST} to {LARGEST}"
 
 
 class _Recipe:
@@ -192,43 +193,37 @@ class Latch(_Recipe):
         await self._context.request("kv.delete", {"prefix": f"{self.name}/"}, timeout)
 
 
-def _is_finite(number: Number) -> bool:
-    # `math.isfinite` raises an error for an integer that no float can represent.
-    return isinstance(number, int) or math.isfinite(number)
-
-
 class Counter(_Recipe):
     """A shared counter in one key. For numbers that must never repeat, use a sequence."""
 
     async def get(self, timeout: Duration | None = None) -> Number:
         """Returns the current value, or 0 if the counter does not exist."""
-        return self._number(await self._kv.get(self.name, timeout=timeout))
+        return number_of(self._decimal(await self._kv.get(self.name, timeout=timeout)))
 
     async def add(self, delta: Number = 1, timeout: Duration | None = None) -> Number:
         """Adds `delta` atomically and returns the sum."""
-        if not isinstance(delta, (int, float)) or not math.isfinite(delta):
-            raise invalid("delta", "a finite number")
+        if (decimal := decimal_of(delta)) is None:
+            raise invalid("delta", f"a number {_RANGE}")
         async with take_turn(self._context, self.name, self._context.timeout_ms(timeout)) as turn:
             while True:
                 entry = await self._kv.get(self.name, timeout=max(turn.remaining_ms, 1) / 1000)
                 turn.progressed()
-                total = self._number(entry) + delta
-                if not _is_finite(total):
-                    raise invalid("delta", "small enough for a finite sum")
-                unchanged = _unchanged(entry)
-                write = self._kv.put(self.name, str(total), if_revision=unchanged, timeout=timeout)
+                total = self._decimal(entry) + decimal
+                if not is_in_range(total):
+                    raise invalid("delta", f"small enough for a sum {_RANGE}")
+                text, unchanged = format_decimal(total), _unchanged(entry)
+                write = self._kv.put(self.name, text, if_revision=unchanged, timeout=timeout)
                 is_applied = await _applied(write)
                 turn.progressed()
                 if is_applied:
-                    return total
+                    return number_of(total)
 
-    def _number(self, entry: Entry | None) -> Number:
+    def _decimal(self, entry: Entry | None) -> int:
         text = "0" if entry is None else entry.value
-        for parse in (int, float):
-            with suppress(ValueError):
-                if _is_finite(number := parse(text)):
-                    return number
-        raise invalid("name", f"the key of a counter, but {self.name} contains {text[:40]!r}")
+        if (decimal := parse_decimal(text)) is not None:
+            return decimal
+        found = f"{self.name} contains {text[:40]!r}"
+        raise invalid("name", f"the key of a counter, but {found}, not a decimal number {_RANGE}")
 
 
 class DoubleBarrier(_Recipe):
