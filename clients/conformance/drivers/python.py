@@ -139,15 +139,17 @@ class Driver:
     async def do_release(self, command: dict[str, Any]) -> bool:
         return await self.results[command["of"]].release(self.timeout(command))
 
+    def guard(self, command: dict[str, Any]) -> dict[str, Any]:
+        return {"held_by": self.results[command["of"]]} if "of" in command else {}
+
     async def do_put(self, command: dict[str, Any]) -> None:
         value = command.get("value", "x" * command.get("length", 0))
         client = self.clients[command["client"]]
-        held = self.results[command["of"]] if "of" in command else None
-        await client.kv.put(command["key"], value, held_by=held, timeout=self.timeout(command))
+        guard = self.guard(command)
+        await client.kv.put(command["key"], value, timeout=self.timeout(command), **guard)
 
     async def do_delete(self, command: dict[str, Any]) -> None:
-        held = self.results[command["of"]] if "of" in command else None
-        await self.clients[command["client"]].kv.delete(command["key"], held_by=held)
+        await self.clients[command["client"]].kv.delete(command["key"], **self.guard(command))
 
     async def do_barrier(self, command: dict[str, Any]) -> None:
         hf, name = self.clients[command["client"]], f"{command['client']}/{command['session']}"
@@ -162,8 +164,7 @@ class Driver:
     async def do_batch(self, command: dict[str, Any]) -> None:
         queue = self.clients[command["client"]].queue(command["queue"])
         groups = {one["value"]: one.get("group", command.get("group")) for one in command["items"]}
-        held = self.results[command["of"]] if "of" in command else None
-        await queue.push_all(list(groups), group=groups.get, held_by=held)
+        await queue.push_all(list(groups), group=groups.get, **self.guard(command))
 
     async def do_number(self, command: dict[str, Any]) -> Any:
         keep = command["keepMs"] / 1000 if "keepMs" in command else None

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, Literal, Protocol, Union
+from enum import Enum
+from typing import Any, Final, Literal, Protocol, Union
 
 from .._core.platform import Fields
 from .._core.wire import Text, text_of
@@ -32,6 +33,15 @@ HeldBy = Union[Guard, Mapping[str, Any]]
 Condition = Union[int, Literal["absent", "exists"]]
 
 
+class Omitted(Enum):
+    """The default of a condition. None is rejected, because it often means a failed lookup."""
+
+    OMITTED = "omitted"
+
+
+OMITTED: Final = Omitted.OMITTED
+
+
 @dataclass(frozen=True)
 class Written:
     revision: int
@@ -40,15 +50,15 @@ class Written:
     key: str = ""
 
 
-def conditions(if_revision: Condition | None, held_by: HeldBy | None) -> dict[str, Any]:
+def conditions(if_revision: Condition | Omitted, held_by: HeldBy | Omitted) -> dict[str, Any]:
     params: dict[str, Any] = {}
     if if_revision in ("absent", "exists"):
         params["prevExist"] = if_revision == "exists"
     elif isinstance(if_revision, int) and not isinstance(if_revision, bool):
         params["prevRevision"] = if_revision
-    elif if_revision is not None:
-        raise invalid("if_revision", "a revision, 'absent' or 'exists'")
-    if held_by is not None:
+    elif if_revision is not OMITTED:
+        raise invalid("if_revision", "a revision, 'absent' or 'exists', or omitted")
+    if held_by is not OMITTED:
         # A condition must never be ignored.
         guard = held_by if isinstance(held_by, Mapping) else getattr(held_by, "guard", None)
         if not guard:
@@ -88,13 +98,20 @@ class Kv(HidesInternals):
         self._context = context
 
     async def get(
-        self, key: Text, *, local: bool = False, timeout: Duration | None = None
+        self,
+        key: Text,
+        *,
+        local: bool = False,
+        revision: int | None = None,
+        timeout: Duration | None = None,
     ) -> Entry | None:
         """Returns the entry, or None if the key does not exist.
 
-        With `local`, the connected node answers from its own state, which may be stale.
+        With `local`, the connected node answers from its own state, which may be stale. With
+        `revision`, the key is read as it was at that revision.
         """
-        params = {"key": key, "consistency": "serializable" if local else None}
+        consistency = "serializable" if local else None
+        params = {"key": key, "consistency": consistency, "revision": revision}
         try:
             return await self._context.request("kv.get", params, timeout, Entry)
         except HoldfastError as error:
@@ -107,18 +124,24 @@ class Kv(HidesInternals):
         key: Text,
         value: Text,
         *,
-        if_revision: Condition | None = None,
-        held_by: HeldBy | None = None,
+        if_revision: Condition | Omitted = OMITTED,
+        held_by: HeldBy | Omitted = OMITTED,
         ttl: Duration | None = None,
         session: Session | None = None,
+        keep_lease: bool = False,
         timeout: Duration | None = None,
     ) -> Written:
         """Writes a key if all conditions hold when the cluster applies the write.
 
         With `ttl`, the key expires after that time. With `session`, the key is deleted when the
-        session closes or expires.
+        session closes or expires. With `keep_lease`, the key must exist, and keeps its current TTL
+        or session, which a put otherwise removes.
         """
         params = {"key": key, "value": value, **conditions(if_revision, held_by)}
+        if keep_lease:
+            if ttl is not None or session is not None:
+                raise invalid("keep_lease", "omitted if a session or ttl is given")
+            params["keepLease"] = True
         if ttl is not None:
             params["ttlMs"] = int(ms_of("ttl", ttl, 1000))
         if session is not None:
@@ -129,8 +152,8 @@ class Kv(HidesInternals):
         self,
         key: Text,
         *,
-        if_revision: Condition | None = None,
-        held_by: HeldBy | None = None,
+        if_revision: Condition | Omitted = OMITTED,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> bool:
         """Deletes a key. Returns True if it existed."""
@@ -143,7 +166,7 @@ class Kv(HidesInternals):
         prefix: Text,
         value: Text,
         *,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         ttl: Duration | None = None,
         session: Session | None = None,
         timeout: Duration | None = None,
@@ -153,7 +176,7 @@ class Kv(HidesInternals):
         With `ttl`, the key expires after that time. With `session`, the key is deleted when the
         session closes or expires.
         """
-        params = {"prefix": prefix, "value": value, **conditions(None, held_by)}
+        params = {"prefix": prefix, "value": value, **conditions(OMITTED, held_by)}
         if ttl is not None:
             params["ttlMs"] = int(ms_of("ttl", ttl, 1000))
         if session is not None:
@@ -208,16 +231,18 @@ class Kv(HidesInternals):
         *,
         compare: Sequence[Mapping[str, Any]] = (),
         failure: Sequence[Mapping[str, Any]] = (),
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
         """Evaluates `compare`, then executes `success` or `failure`, atomically.
 
         Comparisons and steps are described under ``kv.txn`` in docs/reference/protocol.md.
         """
+        if compare is None:
+            raise invalid("compare", "a list of comparisons, or omitted")
         parts = {"compare": compare, "success": success, "failure": failure}
         params = {name: list(part) for name, part in parts.items() if part}
-        params.update(conditions(None, held_by))
+        params.update(conditions(OMITTED, held_by))
         return await self._context.request_as(held_by, "kv.txn", params, timeout, dict)
 
 

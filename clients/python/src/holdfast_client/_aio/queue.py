@@ -25,7 +25,7 @@ from .context import Context, log
 from .expect import declare_normal
 from .item import Item
 from .item_keys import Cancellation, DedupeMode, cancellation_of, checked_key, mode_field
-from .kv import HeldBy, conditions
+from .kv import OMITTED, HeldBy, Omitted, conditions
 from .queue_settings import merged_settings, setting_ms
 from .queue_tenants import ANY_TENANT, limit_fields, tenant_name, tenant_to_change, tenant_to_list
 from .session import Session
@@ -82,7 +82,7 @@ class Queue(HidesInternals, Generic[V]):
         dedupe_mode: DedupeMode | None = None,
         max_delay: Duration | None = None,
         labels: Mapping[str, str] | None = None,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
@@ -121,7 +121,7 @@ class Queue(HidesInternals, Generic[V]):
         dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
         max_delay: Union[Duration, Callable[[V], Duration | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
@@ -141,11 +141,11 @@ class Queue(HidesInternals, Generic[V]):
         ok = await self._push({"items": items}, held_by, timeout)
         return [_pushed(one) for one in ok["items"]]
 
-    async def _push(self, what: Fields, held_by: HeldBy | None, timeout: Duration | None) -> Any:
+    async def _push(self, what: Fields, held_by: HeldBy | Omitted, timeout: Duration | None) -> Any:
         push = {"name": self.name, **what}
-        if held_by is None:
+        if held_by is OMITTED:
             return await self._context.request("queue.push", push, timeout)
-        txn = {"success": [{"push": push}], **conditions(None, held_by)}
+        txn = {"success": [{"push": push}], **conditions(OMITTED, held_by)}
         ok = await self._context.request_as(held_by, "kv.txn", txn, timeout, dict)
         return ok["results"][0]["push"]
 

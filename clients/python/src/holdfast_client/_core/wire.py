@@ -16,6 +16,9 @@ Text = Union[str, bytes]
 FRAME_BYTES = 4_194_304
 _SUFFIX = "Base64"
 _VALUES = ("value", "prevValue")
+_CONDITIONS = ("prevExist", "prevRevision", "prevValue", "heldBy", "compare")
+#: These names are conditions too, although a node would reject them as unknown.
+_MISNAMED_CONDITIONS = ("ifRevision", "if_revision", "held_by")
 #: Longer than any label, which must be text even if it is named "value".
 _LONG = 256
 #: JSON escapes each of these bytes with five more bytes.
@@ -28,10 +31,15 @@ _decode = json.JSONDecoder().decode
 
 
 def packed(params: Mapping[str, Any], path: str = "") -> dict[str, Any]:
-    """Returns a copy of `params` that is ready for JSON. Parameters set to None are omitted."""
+    """Returns a copy of `params` that is ready for JSON.
+
+    Parameters set to None are omitted, except that a condition must not be None.
+    """
     out: dict[str, Any] = {}
     for name, value in params.items():
         if value is None:
+            if name in _CONDITIONS + _MISNAMED_CONDITIONS and not path.endswith("labels."):
+                raise invalid(path + name, "a condition instead of None, or omitted")
             continue
         if isinstance(value, str):
             text = value if value.isascii() else _text(value, path + name)

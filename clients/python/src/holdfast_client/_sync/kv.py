@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Callable
 
-from .._aio.kv import Condition, HeldBy, Written
+from .._aio.kv import OMITTED, Condition, HeldBy, Omitted, Written
 from .._aio.kv import Kv as AioKv
 from .._aio.records import Change, Entry
 from .._core.wire import Text
@@ -40,29 +40,37 @@ class Listing(Iterator[Entry]):
 
 class Kv(Bridge[AioKv]):
     def get(
-        self, key: Text, *, local: bool = False, timeout: Duration | None = None
+        self,
+        key: Text,
+        *,
+        local: bool = False,
+        revision: int | None = None,
+        timeout: Duration | None = None,
     ) -> Entry | None:
         """Returns the entry, or None if the key does not exist.
 
-        With `local`, the connected node answers from its own state, which may be stale.
+        With `local`, the connected node answers from its own state, which may be stale. With
+        `revision`, the key is read as it was at that revision.
         """
-        return self._run(lambda kv: kv.get(key, local=local, timeout=timeout))
+        return self._run(lambda kv: kv.get(key, local=local, revision=revision, timeout=timeout))
 
     def put(
         self,
         key: Text,
         value: Text,
         *,
-        if_revision: Condition | None = None,
-        held_by: HeldBy | None = None,
+        if_revision: Condition | Omitted = OMITTED,
+        held_by: HeldBy | Omitted = OMITTED,
         ttl: Duration | None = None,
         session: Session | None = None,
+        keep_lease: bool = False,
         timeout: Duration | None = None,
     ) -> Written:
         """Writes a key if all conditions hold when the cluster applies the write.
 
         With `ttl`, the key expires after that time. With `session`, the key is deleted when the
-        session closes or expires.
+        session closes or expires. With `keep_lease`, the key must exist, and keeps its current TTL
+        or session, which a put otherwise removes.
         """
         return self._run(
             lambda kv: kv.put(
@@ -72,6 +80,7 @@ class Kv(Bridge[AioKv]):
                 held_by=held_by,
                 ttl=ttl,
                 session=None if session is None else session.own(),
+                keep_lease=keep_lease,
                 timeout=timeout,
             )
         )
@@ -80,8 +89,8 @@ class Kv(Bridge[AioKv]):
         self,
         key: Text,
         *,
-        if_revision: Condition | None = None,
-        held_by: HeldBy | None = None,
+        if_revision: Condition | Omitted = OMITTED,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> bool:
         """Deletes a key. Returns True if it existed."""
@@ -94,7 +103,7 @@ class Kv(Bridge[AioKv]):
         prefix: Text,
         value: Text,
         *,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         ttl: Duration | None = None,
         session: Session | None = None,
         timeout: Duration | None = None,
@@ -141,7 +150,7 @@ class Kv(Bridge[AioKv]):
         *,
         compare: Sequence[Mapping[str, Any]] = (),
         failure: Sequence[Mapping[str, Any]] = (),
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> dict[str, Any]:
         """Evaluates `compare`, then executes `success` or `failure`, atomically.

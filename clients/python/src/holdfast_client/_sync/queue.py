@@ -10,7 +10,7 @@ from typing import Any, Callable, Literal, Protocol, TypeVar, Union, overload
 from .._aio.client import Client as AioClient
 from .._aio.item import Item as AioItem
 from .._aio.item_keys import Cancellation, DedupeMode
-from .._aio.kv import Guard, HeldBy
+from .._aio.kv import OMITTED, Guard, HeldBy, Omitted
 from .._aio.queue import ANY_GROUP, WORKER_TTL, ListedState, Pushed, longest_pause
 from .._aio.queue import Queue as AioQueue
 from .._aio.queue_tenants import ANY_TENANT
@@ -59,7 +59,7 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe_mode: DedupeMode | None = None,
         max_delay: Duration | None = None,
         labels: Mapping[str, str] | None = None,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> Pushed:
         """Adds an item. Items in the same `group` are processed one at a time, in push order.
@@ -109,7 +109,7 @@ class Queue(Bridge[AioQueue[V]]):
         dedupe_mode: Union[DedupeMode, Callable[[V], DedupeMode | None], None] = None,
         max_delay: Union[Duration, Callable[[V], Duration | None], None] = None,
         labels: Union[Mapping[str, str], Callable[[V], Mapping[str, str] | None], None] = None,
-        held_by: HeldBy | None = None,
+        held_by: HeldBy | Omitted = OMITTED,
         timeout: Duration | None = None,
     ) -> list[Pushed]:
         """Pushes up to 1,000 items atomically. An item option may be a function of the value."""
