@@ -3,7 +3,7 @@
  */
 
 import { durationWarning } from "holdfast-protocol";
-import { invalid, type Options, unknownOption } from "./arguments.js";
+import { invalid } from "./arguments.js";
 import { callOr, notify } from "./base/callbacks.js";
 import { emptyScope } from "./base/scope.js";
 import { messageOf } from "./base/thrown.js";
@@ -78,12 +78,6 @@ export class ClientLog {
       const warning = durationWarning(name, value);
       if (warning !== null) this.once(`duration ${name}`, `job ${job}: ${warning}`);
     }
-  }
-
-  /** Warns of an unknown option in a method whose released versions accept any option. */
-  ignoredOptions(method: string, options: unknown, known: Options): void {
-    const error = unknownOption(options ?? undefined, known);
-    if (error !== null) this.once(method, `${method}() ignores an argument: ${error.message}`);
   }
 
   /** Reports only the first mistake of each kind. The set of kinds must be bounded. */

@@ -56,7 +56,7 @@ export class SessionImpl implements Session {
   }
 
   semaphore(name: string, options: SemaphoreOptions): Lock {
-    this.#context.log.ignoredOptions("semaphore", options, SEMAPHORE_OPTIONS);
+    checkOptions(options, SEMAPHORE_OPTIONS);
     const permits: unknown = options?.permits;
     if (!(Number.isInteger(permits) && Number(permits) > 0 && Number(permits) <= LIMITS.permitsMax))
       throw invalid("permits", `an integer from 1 to ${LIMITS.permitsMax}`);
