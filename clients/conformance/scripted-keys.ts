@@ -56,7 +56,10 @@ export class ScriptedKeys {
     if (unseen === true) this.#watches.length = 0;
     if (revision !== undefined) this.#revision = Number(revision) - 1;
     if (value === null) this.#delete(String(store));
-    else if (value !== undefined) this.#put({ key: store, value, lease });
+    else if (value !== undefined) {
+      const kept = lease === "kept" ? this.#keys.get(String(store))?.lease : lease;
+      this.#put({ key: store, value, lease: kept });
+    }
     if (unseen === true) [this.#history, this.#compacted] = [[], this.#revision];
   }
 
@@ -128,9 +131,11 @@ export class ScriptedKeys {
   #put(params: Fields): Response {
     const [key, lease] = [textOf(params.key), params.lease as string | undefined];
     if (this.#endedLeases.has(lease)) return failure("LEASE_ENDED", { lease, reason: "expired" });
+    if (params.keepValue === true && !this.#keys.has(key)) return failure("NO_SUCH_KEY");
     const modRevision = ++this.#revision;
-    const { createRevision = modRevision, version = 0 } = this.#keys.get(key) ?? {};
-    const value = textOf(params.value);
+    const before = this.#keys.get(key);
+    const { createRevision = modRevision, version = 0 } = before ?? {};
+    const value = textOf(params.keepValue === true ? before?.value : params.value);
     const stored = { key, value, lease, createRevision, modRevision, version: version + 1 };
     this.#keys.set(key, stored);
     this.#record({ kind: "put", ...stored });

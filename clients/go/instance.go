@@ -7,11 +7,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 )
 
-// An instance is a key on a lease of its own, which the client restores whenever it disappears.
+// An instance is a key on a lease of its own, which the client restores whenever it disappears. Only
+// the first write takes the key from another process, so two live instances never alternate.
 type instance struct {
 	c       *Client
 	id, key string
@@ -28,9 +30,12 @@ type instance struct {
 	// The client's lock guards these fields, which change only during a write.
 	lease *lease          // the lease for the next write, or nil
 	own   map[string]bool // the ids of all leases that the instance has used
-	// written is the lease of the last successful write, and revision is that write's revision.
+	// written and revision belong to the last write that succeeded or found the key taken.
 	written  *lease
 	revision int64
+	// listed is done while the instance is replaced, and after its end.
+	listed context.Context
+	unlist context.CancelCauseFunc
 }
 
 func newInstance(c *Client, service string, o RegisterOptions) (*instance, error) {
@@ -73,6 +78,7 @@ func (in *instance) start(ctx context.Context, value []byte) error {
 	}
 	in.written, in.revision = l, result.Revision
 	in.ctx, in.stop = c.untilClosed(context.WithoutCancel(ctx))
+	in.listed, in.unlist = context.WithCancelCause(in.ctx)
 	c.spawn(in.keep)
 	return nil
 }
@@ -102,7 +108,8 @@ func (in *instance) revokeLease() {
 	}
 }
 
-// rewrite writes the key unless another process owns it. A nil value keeps the current value.
+// rewrite writes the key unless another process owns it, in which case it returns a [*LostError].
+// A nil value repairs the key.
 func (in *instance) rewrite(ctx context.Context, value []byte) (err error) {
 	// The end of the registration interrupts the write, so that Close does not wait for it.
 	writeCtx, cancel := context.WithCancelCause(ctx)
@@ -124,27 +131,35 @@ func (in *instance) rewrite(ctx context.Context, value []byte) (err error) {
 	if in.ctx.Err() != nil {
 		return context.Cause(in.ctx)
 	}
-	if value == nil {
-		value = in.value
-	}
 	if err = in.writeIfOwned(writeCtx, value); errors.Is(err, ErrLeaseEnded) {
 		err = in.writeIfOwned(writeCtx, value) // This attempt gets a new lease.
 	}
-	if err == nil || errors.Is(err, ErrOutcomeUnknown) {
+	if value != nil && (err == nil || errors.Is(err, ErrOutcomeUnknown)) {
 		in.value = value
 	}
 	return err
 }
 
-// writeIfOwned writes the key if it is absent or belongs to no other process.
+// writeIfOwned writes the key if it is absent or belongs to no other process. A repair keeps a value
+// that an operator has edited, unless the key is on an earlier lease, whose value may come from a
+// backup.
 func (in *instance) writeIfOwned(ctx context.Context, value []byte) error {
 	c := in.c
 	l, err := in.obtainLease(ctx)
 	if err != nil {
 		return err
 	}
-	condition := fields{"key": in.key, "target": "lease", "op": "=", "lease": in.written.id}
-	for {
+	condition := fields{"key": in.key, "target": "lease", "op": "=", "lease": l.id}
+	for isCurrent := true; ; {
+		put := fields{"key": in.key, "lease": l.id}
+		switch {
+		case value != nil:
+			put["value"] = value
+		case isCurrent:
+			put["keepValue"] = true
+		default:
+			put["value"] = in.value
+		}
 		var result struct {
 			Succeeded bool
 			Revision  int64
@@ -154,7 +169,7 @@ func (in *instance) writeIfOwned(ctx context.Context, value []byte) error {
 		}
 		err := c.Call(ctx, "kv.txn", fields{
 			"compare": []fields{condition},
-			"success": []fields{{"put": fields{"key": in.key, "value": value, "lease": l.id}}},
+			"success": []fields{{"put": put}},
 			"failure": []fields{{"range": fields{"key": in.key}}},
 		}, &result)
 		switch {
@@ -164,46 +179,62 @@ func (in *instance) writeIfOwned(ctx context.Context, value []byte) error {
 		case err != nil:
 			return err
 		case result.Succeeded:
-			c.locked(context.Background(), func() { in.written, in.revision = l, result.Revision })
+			c.locked(context.Background(), func() { in.noteWritten(l, result.Revision) })
 			return nil
 		case len(result.Results) == 0 || len(result.Results[0].Range.Records) == 0:
-			condition = CompareVersion(in.key, "=", 0).params
+			condition, isCurrent = CompareRevision(in.key, "=", 0).params, false
 		default:
-			owner := result.Results[0].Range.Records[0].Lease
-			if err := in.checkOwner(ctx, owner); err != nil {
+			found := result.Results[0].Range.Records[0]
+			if isTaken, err := in.isTaken(ctx, found.Lease); err != nil {
 				return err
+			} else if isTaken {
+				return in.standBy(l, result.Revision)
 			}
-			condition = fields{"key": in.key, "target": "lease", "op": "=", "lease": owner}
+			condition = CompareRevision(in.key, "=", found.ModRevision).params
+			isCurrent = found.Lease == "" || found.Lease == l.id
 		}
 	}
 }
 
-// checkOwner ends the registration if the lease of the key belongs to another process. No process
-// can renew a lease from a backup, whose key may be that of a predecessor with the same ID.
-func (in *instance) checkOwner(ctx context.Context, owner string) error {
+// noteWritten requires the client's lock.
+func (in *instance) noteWritten(l *lease, revision int64) {
+	in.written, in.revision = l, revision
+	if in.isReplaced() {
+		in.listed, in.unlist = context.WithCancelCause(in.ctx)
+	}
+}
+
+// isReplaced requires the client's lock, or a write in progress.
+func (in *instance) isReplaced() bool { return in.listed.Err() != nil && in.ctx.Err() == nil }
+
+// isTaken reports whether a key on the lease owner belongs to another process. A key without a
+// lease has been edited, and still belongs to its owner before the edit. No process can renew a
+// lease from a backup, whose key may be that of a predecessor with the same ID.
+func (in *instance) isTaken(ctx context.Context, owner string) (bool, error) {
+	if owner == "" {
+		return in.isReplaced(), nil
+	}
 	if in.own[owner] {
-		return nil
+		return false, nil
 	}
 	var lease struct{ IsRestored bool }
-	if owner != "" {
-		err := in.c.Call(ctx, "lease.get", fields{"lease": owner}, &lease)
-		if err != nil && codeOf(err) != "PERMISSION_DENIED" && !errors.Is(err, ErrNotFound) {
-			return err
-		}
+	err := in.c.Call(ctx, "lease.get", fields{"lease": owner}, &lease)
+	if err != nil && codeOf(err) != "PERMISSION_DENIED" && !errors.Is(err, ErrNotFound) {
+		return false, err
 	}
-	if lease.IsRestored {
-		return nil
-	}
-	return in.replaced()
+	return !lease.IsRestored, nil
 }
 
-func (in *instance) replaced() error {
+// standBy records that another process owned the key at revision, and returns the loss.
+func (in *instance) standBy(l *lease, revision int64) error {
 	const why = "another process has registered with this ID"
-	loss := &LostError{Name: in.key, Reason: Broken, explanation: why}
-	if in.stop(loss); context.Cause(in.ctx) == error(loss) {
-		in.c.log(slog.LevelWarn, "holdfast: "+why, "key", in.key)
+	in.c.locked(context.Background(), func() { in.written, in.revision = l, revision })
+	if in.listed.Err() == nil {
+		in.c.log(slog.LevelWarn, "holdfast: "+why+"; registering again when that process has left",
+			"key", in.key)
+		in.unlist(&LostError{Name: in.key, Reason: Broken, explanation: why})
 	}
-	return context.Cause(in.ctx)
+	return context.Cause(in.listed)
 }
 
 // keep restores the key until the registration ends, and then revokes the lease.
@@ -215,7 +246,7 @@ func (in *instance) keep() {
 		// Every error is retried, because an operator may restore even a permission.
 		for failures := 0; in.ctx.Err() == nil; failures++ {
 			err := in.rewrite(in.ctx, nil)
-			if err == nil || in.ctx.Err() != nil || c.closing.Err() != nil {
+			if err == nil || in.isStandingBy(err) || in.ctx.Err() != nil || c.closing.Err() != nil {
 				break
 			}
 			if failures == 0 {
@@ -233,7 +264,13 @@ func (in *instance) keep() {
 	c.waitUntil(c.closed, closeWithin, func() bool { return c.calls.revocations == 0 })
 }
 
-// awaitRemoval returns when the key of the last write may be gone, or the registration has ended.
+// isStandingBy reports whether err is the result of standBy.
+func (in *instance) isStandingBy(err error) bool {
+	var loss *LostError
+	return errors.As(err, &loss) && loss.Name == in.key
+}
+
+// awaitRemoval returns when the key may need a repair, or the registration has ended.
 // A change of the cluster ends the lease, so the watch never outlives the revisions that it uses.
 func (in *instance) awaitRemoval() {
 	c := in.c
@@ -253,8 +290,8 @@ func (in *instance) awaitRemoval() {
 	<-watched
 }
 
-// watch reports whether the key may have been deleted at or after the revision from. It ends the
-// registration if another process has written the key.
+// watch reports whether the key may have been deleted, edited or taken at or after the revision
+// from.
 func (in *instance) watch(ctx context.Context, from int64) bool {
 	c := in.c
 	sub := &subscription{
@@ -275,20 +312,12 @@ func (in *instance) watch(ctx context.Context, from int64) bool {
 	return false
 }
 
-// isIntact reports whether the instance still owns its key after the event.
+// isIntact reports whether the event leaves nothing to repair.
 func (in *instance) isIntact(event *message) bool {
-	for _, change := range event.Changes {
-		in.c.mu.Lock()
-		isOverwritten, isOwn := event.Revision <= in.revision, in.own[change.Lease]
-		in.c.mu.Unlock()
-		switch {
-		case isOverwritten:
-		case change.Kind == "delete":
-			return false
-		case !isOwn:
-			in.replaced()
-			return false
-		}
+	in.c.mu.Lock()
+	defer in.c.mu.Unlock()
+	needsRepair := func(w wireChange) bool {
+		return w.Kind == "delete" || !(in.own[w.Lease] || in.isReplaced())
 	}
-	return true
+	return event.Revision <= in.revision || !slices.ContainsFunc(event.Changes, needsRepair)
 }

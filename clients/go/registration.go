@@ -17,7 +17,7 @@ type RegisterOptions struct {
 // A Registration keeps one instance of a service listed. It is safe for concurrent use.
 //
 // Two processes can briefly use the same ID, for example during a rolling restart. The process that
-// registers last then owns the key, and the other process never writes it again.
+// registers last then owns the key, and the other process registers again once the key is deleted.
 type Registration[T any] struct {
 	registry *Registry[T]
 	instance *instance
@@ -53,13 +53,18 @@ func (r *Registry[T]) Register(
 // ID returns the ID of the instance.
 func (r *Registration[T]) ID() string { return r.instance.id }
 
-// Context returns a context that is cancelled when the instance is permanently unregistered, but
-// not in an outage. Its [context.Cause] is a [*LostError] if another process has registered with
-// the same ID, and otherwise matches [ErrClosed].
-func (r *Registration[T]) Context() context.Context { return r.instance.ctx }
+// Context returns a context that is cancelled when the instance is replaced or closed, but not in
+// an outage. Its [context.Cause] is a [*LostError] if another process has registered with the same
+// ID, and otherwise matches [ErrClosed]. A replaced instance registers again once the other process
+// has left, and Context then returns a new context. Call [Registration.Close] to prevent that.
+func (r *Registration[T]) Context() context.Context {
+	r.instance.c.mu.Lock()
+	defer r.instance.c.mu.Unlock()
+	return r.instance.listed
+}
 
-// Update replaces the instance's value, and keeps its place in the list. Once the instance is
-// permanently unregistered, Update returns the cause of [Registration.Context]. If the error matches
+// Update replaces the instance's value, and keeps its place in the list. While the instance is
+// replaced or closed, Update returns the cause of [Registration.Context]. If the error matches
 // [ErrOutcomeUnknown], the client uses the new value when it registers the instance again.
 func (r *Registration[T]) Update(ctx context.Context, value T) error {
 	encoded, err := r.registry.encode(value)

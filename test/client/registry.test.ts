@@ -14,20 +14,30 @@ function endLease(lease: string): void {
 const put = (request: FakeRequest): void =>
   request.ok({ key: request.params.key, revision: 2, created: true });
 
+/** Answers the conditional write of an instance whose key is absent. */
+function txn(request: FakeRequest): void {
+  const succeeded = (request.params.compare as { to?: number }[])[0]?.to === 0;
+  const results = [succeeded ? { put: {} } : { range: { records: [] } }];
+  request.ok({ succeeded, revision: 3, results });
+}
+
+const lastWrite = (): unknown => cluster.node.last("kv.txn").params.success;
+
 test("an instance that was refused for a while is registered again", async () => {
   cluster = new Cluster();
   cluster.scripts["kv.put"] = put;
   const fate = watchFate(cluster.connect().registry("api").register({ port: 1 }, { id: "a" }));
   await cluster.settle();
   expect(fate.error).toBeUndefined();
-  cluster.scripts["kv.put"] = request => request.fail("PERMISSION_DENIED");
+  cluster.scripts["kv.txn"] = request => request.fail("PERMISSION_DENIED");
   endLease("a1");
   await cluster.advance(5_000);
-  const refused = cluster.node.of("kv.put").length;
-  cluster.scripts["kv.put"] = put;
+  const refused = cluster.node.of("kv.txn").length;
+  cluster.scripts["kv.txn"] = txn;
   await cluster.advance(5_000);
-  expect(cluster.node.of("kv.put")).toHaveLength(refused + 1);
-  expect(cluster.node.last("kv.put").params).toMatchObject({ key: "api/a", value: '{"port":1}' });
+  // The first transaction finds that the key is absent, and the second creates it.
+  expect(cluster.node.of("kv.txn")).toHaveLength(refused + 2);
+  expect(lastWrite()).toMatchObject([{ put: { key: "api/a", value: '{"port":1}' } }]);
 });
 
 test("an update that was refused is not what is registered again", async () => {
@@ -35,14 +45,14 @@ test("an update that was refused is not what is registered again", async () => {
   cluster.scripts["kv.put"] = put;
   const fate = watchFate(cluster.connect().registry("api").register("old", { id: "a" }));
   await cluster.settle();
-  cluster.scripts["kv.put"] = request => request.fail("VALUE_TOO_LARGE");
+  cluster.scripts["kv.txn"] = request => request.fail("VALUE_TOO_LARGE");
   const update = watchFate(fate.value?.update("too large") ?? Promise.resolve());
   await cluster.settle();
   expect(update.error).toMatchObject({ code: "VALUE_TOO_LARGE" });
-  cluster.scripts["kv.put"] = put;
+  cluster.scripts["kv.txn"] = txn;
   endLease("a1");
   await cluster.advance(1_000);
-  expect(cluster.node.last("kv.put").params.value).toBe('"old"');
+  expect(lastWrite()).toMatchObject([{ put: { value: '"old"' } }]);
 });
 
 test("a worker that may claim no more finishes what it has, and then says why", async () => {

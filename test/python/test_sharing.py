@@ -96,18 +96,19 @@ def test_a_lease_that_is_not_used_any_more_ends_with_its_last_item(holdfast_clus
     asyncio.run(main())
 
 
-def test_a_replaced_instance_writes_its_key_no_more(holdfast_cluster, holdfast):
+def test_a_replaced_instance_returns_when_its_replacement_has_left(holdfast_cluster, holdfast):
     async def main():
         async with aio.connect(holdfast_cluster.endpoints) as hf:
             registry = hf.registry("api")
             old = await registry.register({"url": "old"}, id="web1")
             new = await registry.register({"url": "new"}, id="web1")
             await soon(lambda: old.is_replaced)
-            await new.end()
             with pytest.raises(HoldfastError, match="another process"):
                 await old.update({"url": "old again"})
-            assert await hf.kv.get("api/web1") is None
-            # Nobody renews its lease.
+            await new.end()
+            await soon(lambda: not old.is_replaced)
+            assert (await hf.kv.get("api/web1")).value == '{"url": "old"}'
+            await old.end()
             await soon(lambda: len(hf.context.engine.keepalive) == 0)
 
     asyncio.run(main())

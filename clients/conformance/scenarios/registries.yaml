@@ -121,10 +121,10 @@
     - { stored: api/a, json: 1 }
     - { request: second, op: watch.start }
 
-- name: a registry's instance replaces its predecessor, and stops when it is replaced
-  why: in a rolling restart, the process that registered last must keep the id
+- name: a registry's instance replaces its predecessor, and stands by while it is replaced
+  why: the process that registered last must keep the id, but a failed start must not unlist a healthy process
   storesKeys: true
-  hold: [lease.revoke]
+  client: { logs: registering again when that process has left }
   steps:
     - { store: api/a, value: "0", lease: f0 }
     - { call: me, do: register, service: api, id: a, value: 1 }
@@ -132,12 +132,68 @@
     - { stored: api/a, json: 1 }
     - { store: api/a, value: "2", lease: f2 }
     - { told: me, event: replaced }
-    - { request: revoke, op: lease.revoke }
-    - { answer: revoke }
-    - { store: api/a, value: null }
+    - { told: log, event: logged }
     - { call: update, do: update, of: me, value: 3 }
     - { result: update, outcome: not-applied }
+    - { stored: api/a, json: 2, version: 3 }
+    - { store: api/a, value: null }
+    - { stored: api/a, json: 1 }
+    - { call: again, do: update, of: me, value: 4 }
+    - { result: again }
+    - { stored: api/a, json: 4 }
+
+- name: a registry's instance that stands by notices a departure that has left the history
+  why: the instance has no recent write from whose revision it could watch
+  storesKeys: true
+  steps:
+    - { call: me, do: register, service: api, id: a, value: 1 }
+    - { stored: api/a, isWatched: true }
+    - { store: api/a, value: "2", lease: f2, unseen: true }
+    - { cut: true }
+    - { told: me, event: replaced }
+    - { stored: api/a, json: 2, isWatched: true }
+    - { store: api/a, value: null, unseen: true }
+    - { cut: true }
+    - { stored: api/a, json: 1 }
+
+- name: a registry's instance that stands by leaves an edited key to its owner
+  why: the key would otherwise keep the owner's value on the lease of another process
+  storesKeys: true
+  steps:
+    - { call: me, do: register, service: api, id: a, value: 1 }
+    - { result: me }
+    - { store: api/a, value: "2", lease: f2 }
+    - { told: me, event: replaced }
+    - { store: api/a, value: "5" }
+    - { call: update, do: update, of: me, value: 3 }
+    - { result: update, outcome: not-applied }
+    - { stored: api/a, json: 5, version: 3 }
+
+- name: a registry's instance keeps an edited value, and attaches the key to its lease again
+  why: an edit must neither unregister a live instance nor keep a dead instance listed
+  storesKeys: true
+  steps:
+    - { call: me, do: register, service: api, id: a, value: 1 }
+    - { result: me }
+    - { store: api/a, value: "5" }
+    - { stored: api/a, json: 5, version: 3, isWatched: true }
+    - { store: api/a, value: "6", lease: kept, unseen: true }
+    - { cut: true }
+    - { stored: api/a, json: 6, version: 5 }
+    - { untold: me, event: replaced }
+    - { call: end, do: unregister, of: me }
     - { stored: api/a, json: null }
+
+- name: a registry's instance overwrites an edited value when it is updated
+  why: the update can overtake the event about the edit
+  storesKeys: true
+  steps:
+    - { call: me, do: register, service: api, id: a, value: 1 }
+    - { stored: api/a, isWatched: true }
+    - { store: api/a, value: "5", unseen: true }
+    - { call: update, do: update, of: me, value: 2 }
+    - { result: update }
+    - { stored: api/a, json: 2 }
 
 - name: a registry's instance does not overwrite a successor that it has not seen
   why: the update of a draining process can overtake the event about its replacement

@@ -1,70 +1,93 @@
 /**
  * A registered service instance, stored as a key with its own lease. Two processes may briefly use
  * the same id, for example during a rolling restart. In that case, the process that registers last
- * owns the key. After registering, an instance writes the key only if it still owns the key or the
- * key is absent.
+ * owns the key, and the other process stands by until the key is deleted. Only the first write of
+ * an instance takes the key from another process, so two live instances never alternate.
  */
 
+import { CALL_OPTIONS, checkOptions } from "../arguments.js";
 import { onAbort } from "../base/callbacks.js";
 import { sleep } from "../base/sleep.js";
 import { messageOf } from "../base/thrown.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError, LockLostError } from "../errors.js";
+import type { Fields } from "../request/call.js";
 import { closedError, type SessionImpl } from "../session/session.js";
 import type { CallOptions } from "../types.js";
 import { changesOf } from "./key-records.js";
-import type { Change, Entry, Kv, Registration } from "./kv-types.js";
+import type { Change, Registration } from "./kv-types.js";
 import { Stream } from "./streams.js";
 
 /** The delay before retrying the registration or the watch. */
 const AGAIN_MS = 1_000;
 
+/** The result of a conditional write. `found` is the key's record if the condition was false. */
+interface Attempt {
+  readonly succeeded: boolean;
+  readonly revision: number;
+  readonly found: { readonly lease?: string; readonly modRevision: number } | undefined;
+}
+
+function attemptOf({ succeeded, revision, results }: Fields): Attempt {
+  const [step] = results as { range?: { records: Attempt["found"][] } }[];
+  return {
+    succeeded: succeeded === true,
+    revision: Number(revision),
+    found: step?.range?.records[0],
+  };
+}
+
 export class Instance<T> implements Registration<T> {
   readonly id: string;
   readonly #context: ClientContext;
-  readonly #kv: Kv;
   readonly #session: SessionImpl;
   readonly #key: string;
   readonly #end = new AbortController();
+  /** Aborted while the instance is replaced, and after its end. */
+  #listed = new AbortController();
   /** The leases on which this instance has written its key. */
   readonly #leases = new Set<string>();
   #value: T;
-  /** The revision of this instance's last write. */
+  /** The revision at which this instance last wrote its key, or found it taken. */
   #revision = 0;
   #isWatchDenied = false;
   #registering: Promise<AbortSignal | null> | null = null;
 
   constructor(
     context: ClientContext,
-    kv: Kv,
     session: SessionImpl,
     { key, id, value }: { readonly key: string; readonly id: string; readonly value: T },
   ) {
     this.#context = context;
-    this.#kv = kv;
     this.#session = session;
     this.#key = key;
     this.id = id;
     this.#value = value;
+    onAbort(this.#end.signal, () => this.#listed.abort(this.#end.signal.reason));
   }
 
   get signal(): AbortSignal {
-    return this.#end.signal;
+    return this.#listed.signal;
   }
 
   /** Writes the key, even if another process owns it. */
   async begin(options: CallOptions): Promise<void> {
-    const lost = await this.#put({}, options);
+    const sinceMs = this.#context.platform.monotonicMs();
+    const { lease, lost } = await this.#obtainLease(options);
+    const params = { key: this.#key, value: JSON.stringify(this.#value), lease };
+    const rest = this.#context.restOf(options, sinceMs);
+    this.#revision = await this.#context.request("kv.put", params, rest, ok => Number(ok.revision));
     void this.#keep(lost);
     void this.#follow();
   }
 
   async update(value: T, options: CallOptions = {}): Promise<void> {
-    if (this.signal.aborted) throw this.signal.reason;
+    checkOptions(options, CALL_OPTIONS);
+    if (this.#end.signal.aborted) throw this.#end.signal.reason;
     const before = this.#value;
     this.#value = value;
     try {
-      await this.#putOwn(options);
+      if (!(await this.#write("update", options)).isWritten) throw this.signal.reason;
     } catch (error) {
       // Restore the old value, so that a later re-registration does not use the rejected value.
       const isRefused = error instanceof HoldfastError && error.outcome === "not-applied";
@@ -82,50 +105,81 @@ export class Instance<T> implements Registration<T> {
     return this.end();
   }
 
-  /** Writes the key, and resolves with a signal that fires when the key's lease is lost. */
-  async #put(condition: Fields, options: CallOptions): Promise<AbortSignal> {
-    const sinceMs = this.#context.platform.monotonicMs();
-    const lease = await this.#session.obtain(options);
-    const lost = this.#session.signal;
-    this.#leases.add(lease.id);
-    const value = JSON.stringify(this.#value);
-    const params = { key: this.#key, value, lease: lease.id, ...condition };
-    const rest = this.#context.restOf(options, sinceMs);
-    const revision = await this.#context.request("kv.put", params, rest, ok => Number(ok.revision));
-    // The revision is lower than the previous one if the endpoints now belong to a new cluster.
-    this.#revision = revision;
-    return lost;
+  /** Resolves with the current lease, and a signal that fires when that lease is lost. */
+  async #obtainLease(options: CallOptions): Promise<{ lease: string; lost: AbortSignal }> {
+    const { id } = await this.#session.obtain(options);
+    this.#leases.add(id);
+    return { lease: id, lost: this.#session.signal };
   }
 
-  /** Like `#put`, but fails if another process owns the key. */
-  async #putOwn(options: CallOptions): Promise<AbortSignal> {
+  /**
+   * Writes the key unless another process owns it. A repair keeps a value that an operator has
+   * edited, unless the key is on an earlier lease, whose value may come from a backup.
+   */
+  async #write(
+    kind: "update" | "repair",
+    options: CallOptions,
+  ): Promise<{ isWritten: boolean; lost: AbortSignal }> {
     const sinceMs = this.#context.platform.monotonicMs();
-    let condition: Fields = { prevRevision: this.#revision };
+    const rest = (): CallOptions => this.#context.restOf(options, sinceMs);
+    const { lease, lost } = await this.#obtainLease(options);
+    let condition: Fields = { target: "lease", lease };
+    let isCurrent = true;
     for (;;) {
-      try {
-        return await this.#put(condition, this.#context.restOf(options, sinceMs));
-      } catch (error) {
-        if (!(error instanceof HoldfastError && error.code === "CONDITION_FAILED")) throw error;
+      const known = this.#revision;
+      const keepsValue = kind === "repair" && isCurrent;
+      const value = keepsValue ? { keepValue: true } : { value: JSON.stringify(this.#value) };
+      const { succeeded, revision, found } = await this.#putIf(
+        condition,
+        { ...value, lease },
+        rest(),
+      );
+      if (succeeded) {
+        // The revision is lower than the previous one if the endpoints now belong to a new cluster.
+        this.#revision = revision;
+        if (this.#isReplaced) this.#listed = new AbortController();
+        return { isWritten: true, lost };
       }
-      const found = await this.#kv.get(this.#key, this.#context.restOf(options, sinceMs));
-      if (found !== null && !this.#isOwn(found)) {
-        const isRestored = await this.#isRestored(found, this.#context.restOf(options, sinceMs));
-        if (!isRestored) throw this.#lose();
+      if (found !== undefined && (await this.#isTaken(found.lease, rest()))) {
+        // A concurrent write of this instance may have a newer result.
+        if (this.#revision !== known) continue;
+        this.#revision = revision;
+        this.#standBy();
+        return { isWritten: false, lost };
       }
-      condition = found === null ? { prevExist: false } : { prevRevision: found.modRevision };
+      condition = { target: "modRevision", to: found?.modRevision ?? 0 };
+      isCurrent = found !== undefined && (found.lease ?? lease) === lease;
     }
   }
 
-  #isOwn({ lease }: Entry): boolean {
-    return lease !== undefined && this.#leases.has(lease);
+  #putIf(condition: Fields, put: Fields, options: CallOptions): Promise<Attempt> {
+    const key = this.#key;
+    const txn = {
+      compare: [{ key, op: "=", ...condition }],
+      success: [{ put: { key, ...put } }],
+      failure: [{ range: { key } }],
+    };
+    return this.#context.request("kv.txn", txn, options, attemptOf);
+  }
+
+  get #isReplaced(): boolean {
+    return this.#listed.signal.aborted && !this.#end.signal.aborted;
+  }
+
+  /**
+   * Returns whether a key on `lease` belongs to another process. A key without a lease has been
+   * edited, and still belongs to the process that owned it before the edit.
+   */
+  async #isTaken(lease: string | undefined, options: CallOptions): Promise<boolean> {
+    if (lease === undefined) return this.#isReplaced;
+    return !this.#leases.has(lease) && !(await this.#isRestored(lease, options));
   }
 
   /**
    * Returns whether the key's lease comes from a backup. No process can renew such a lease, whose
    * key may be that of a predecessor with the same id.
    */
-  async #isRestored({ lease }: Entry, options: CallOptions): Promise<boolean> {
-    if (lease === undefined) return false;
+  async #isRestored(lease: string, options: CallOptions): Promise<boolean> {
     const isRestored = (ok: Fields): boolean => ok.isRestored === true;
     try {
       return await this.#context.request("lease.get", { lease }, options, isRestored);
@@ -136,14 +190,13 @@ export class Instance<T> implements Registration<T> {
     }
   }
 
-  /** Ends the registration because another process has registered with this id. */
-  #lose(): unknown {
+  #standBy(): void {
+    if (this.#listed.signal.aborted) return;
     const cause = "another process has registered with this id";
     const message = `${this.#key} is no longer registered to this process: ${cause}`;
+    this.#context.log.incident(`${message}; registering again when that process has left`);
     const details = { key: this.#key, cause };
-    this.#end.abort(new LockLostError("broken", { message, details }));
-    void this.#session.close();
-    return this.signal.reason;
+    this.#listed.abort(new LockLostError("broken", { message, details }));
   }
 
   /** Registers the instance again with a new lease whenever the current lease is lost. */
@@ -171,13 +224,13 @@ export class Instance<T> implements Registration<T> {
    * operator may restore the permission.
    */
   async #tryAgain(): Promise<AbortSignal | null> {
-    for (let failures = 0; !this.signal.aborted; failures += 1) {
+    for (let failures = 0; !this.#end.signal.aborted; failures += 1) {
       try {
-        return await this.#putOwn({});
+        return (await this.#write("repair", {})).lost;
       } catch (error) {
         const { closing, log } = this.#context;
         if (closing !== null) this.#end.abort(closing);
-        if (this.signal.aborted) break;
+        if (this.#end.signal.aborted) break;
         if (failures === 0)
           log.incident(`${this.#key} is currently not registered: ${messageOf(error)}`);
         await sleep(this.#context.platform, AGAIN_MS);
@@ -195,20 +248,26 @@ export class Instance<T> implements Registration<T> {
       resumesFromStart: true,
       items: changesOf,
     };
-    return new Stream<Change>(this.#context.platform, this.#context.requests, plan, this.signal);
+    return new Stream<Change>(
+      this.#context.platform,
+      this.#context.requests,
+      plan,
+      this.#end.signal,
+    );
   }
 
-  /** Watches the key, to detect when the key is deleted or another process takes it over. */
+  /** Watches the key, to detect when it is deleted, edited or taken by another process. */
   async #follow(): Promise<void> {
     this.#isWatchDenied = false;
-    while (!this.signal.aborted) {
-      const { signal } = this;
+    const { signal } = this.#end;
+    while (!signal.aborted) {
       try {
-        for await (const change of this.#changes()) {
-          // Ignore a change that this instance has already overwritten.
-          if (change.revision <= this.#revision) continue;
-          if (change.kind === "delete") await this.#registerAgain();
-          else if (!this.#isOwn(change)) this.#lose();
+        for await (const { kind, lease, revision } of this.#changes()) {
+          // A write that is in progress may or may not cover the change.
+          await this.#registering;
+          if (revision <= this.#revision) continue;
+          const isOwn = lease !== undefined && this.#leases.has(lease);
+          if (kind === "delete" || !(isOwn || this.#isReplaced)) await this.#registerAgain();
         }
       } catch (error) {
         const { code } = error as HoldfastError;
@@ -221,5 +280,3 @@ export class Instance<T> implements Registration<T> {
     }
   }
 }
-
-type Fields = Readonly<Record<string, unknown>>;

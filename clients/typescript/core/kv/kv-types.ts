@@ -225,11 +225,12 @@ export interface RegisterOptions extends CallOptions {
 export interface Registration<T> extends AsyncDisposable {
   readonly id: string;
   /**
-   * Fires when the instance is permanently unregistered, because `end` was called or another
-   * process registered with the same id. In the latter case the reason is a `LockLostError`.
+   * Fires when `end` is called, or with a `LockLostError` when another process registers with the
+   * same id. A replaced instance registers again once the other process has left, and then has a
+   * new signal. Call `end` to prevent that.
    */
   readonly signal: AbortSignal;
-  /** Replaces the value that other clients see. */
+  /** Replaces the value that other clients see. Rejects while another process has the id. */
   update(value: T, options?: CallOptions): Promise<void>;
   /** Unregisters the instance immediately. Never rejects. */
   end(): Promise<void>;
@@ -242,7 +243,7 @@ export interface Registry<T = unknown> {
    * Registers an instance with a value, such as its address. The client registers the instance
    * again automatically if the instance's lease expires during an outage or its key is deleted. If
    * another process is registered with the same `id`, this registration replaces the other
-   * process's registration.
+   * process's registration until this registration ends.
    */
   register(value: T, options?: RegisterOptions): Promise<Registration<T>>;
   members(options?: CallOptions): Promise<Members<T>>;

@@ -43,7 +43,7 @@ export class RegistryImpl<T> implements Registry<T> {
     const times = ttlMs === undefined ? this.#times : leaseTimes(ttlMs, undefined);
     const session = new SessionImpl(this.#context, times, true);
     const key = `${this.name}/${id}`;
-    const registration = new Instance<T>(this.#context, this.#kv, session, { key, id, value });
+    const registration = new Instance<T>(this.#context, session, { key, id, value });
     try {
       await registration.begin(callOptions);
     } catch (error) {

@@ -18,7 +18,7 @@ from .context import Context, log
 from .kv import Kv
 from .live import LiveMap
 from .reader import Reader
-from .records import Change, changes_of
+from .records import Change, Entry, changes_of
 from .session import Session
 
 T = TypeVar("T")
@@ -54,7 +54,7 @@ class Registry:
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
         under the same `id`, that process's registration is replaced. In the replaced process,
-        `is_replaced` becomes true and the key is no longer written.
+        `is_replaced` is true until this process leaves and the replaced process registers again.
         """
         name = secrets.token_hex(8) if id is None else id
         if not name or "/" in name:
@@ -83,7 +83,7 @@ class Registration(HidesInternals):
         self, context: Context, kv: Kv, session: Session, key: str, name: str, value: Any
     ) -> None:
         self.id = name
-        #: True if another process has registered under the same id.
+        #: True while another process is registered under the same id.
         self.is_replaced = False
         self._context = context
         self._kv = kv
@@ -93,7 +93,7 @@ class Registration(HidesInternals):
         #: The leases with which this instance has written its key. If the key is attached to any
         #: other lease, it belongs to another process.
         self._leases: list[str] = []
-        #: The revision of this instance's last write.
+        #: The revision at which this instance last wrote its key, or found it taken.
         self._revision = 0
         self._is_over = False
         self._again = asyncio.Event()
@@ -114,8 +114,7 @@ class Registration(HidesInternals):
         async with self._writing:
             before, self._value = self._value, to_json(value)
             try:
-                # A replaced instance never writes again, even after its replacement is gone.
-                if self.is_replaced or not await self._write(timeout):
+                if not await self._write(timeout, is_update=True):
                     message = f"{self._key}: another process has registered under this id"
                     raise HoldfastError(message, code="CONDITION_FAILED")
             except HoldfastError as error:
@@ -150,36 +149,48 @@ class Registration(HidesInternals):
             self._leases = [*self._leases[-1:], lease]
         return lease
 
-    async def _write(self, timeout: Duration | None) -> bool:
-        """Writes or recreates this instance's key.
+    async def _write(self, timeout: Duration | None, *, is_update: bool) -> bool:
+        """Writes or recreates this instance's key. Returns False if another process owns the key.
 
-        Returns False if another process owns the key.
+        Only an update overwrites a value that an operator has edited. A key on an earlier lease is
+        always overwritten, because its value may come from a backup.
         """
-        lease = await self._lease(timeout)
-        put = {"key": self._key, "value": self._value, "lease": lease}
+        key, lease = self._key, await self._lease(timeout)
         compare: dict[str, Any] = {"target": "lease", "lease": lease}
+        is_current = True
         while True:
-            condition = {"key": self._key, "op": "=", **compare}
-            ok = await self._kv.txn([{"put": put}], compare=[condition], timeout=timeout)
+            value = {"keepValue": True} if is_current and not is_update else {"value": self._value}
+            ok = await self._kv.txn(
+                [{"put": {"key": key, "lease": lease, **value}}],
+                compare=[{"key": key, "op": "=", **compare}],
+                failure=[{"range": {"key": key}}],
+                timeout=timeout,
+            )
             if ok["succeeded"]:
-                self._revision = int(ok["revision"])
+                self._revision, self.is_replaced = int(ok["revision"]), False
                 return True
-            found = await self._kv.get(self._key, timeout=timeout)
-            if found is None:
-                compare = {"target": "version", "to": 0}
-            elif found.lease in self._leases or await self._is_restored(found.lease, timeout):
-                compare = {"target": "lease", "lease": found.lease}
-            else:
-                self._replaced()
+            found = next(map(Entry, ok["results"][0]["range"]["records"]), None)
+            if found is not None and await self._is_taken(found.lease, timeout):
+                self._revision = int(ok["revision"])
+                self._stand_by()
                 return False
+            compare = {"target": "modRevision", "to": 0 if found is None else found.mod_revision}
+            is_current = found is not None and found.lease in (None, lease)
 
-    async def _is_restored(self, lease: str | None, timeout: Duration | None) -> bool:
+    async def _is_taken(self, lease: str | None, timeout: Duration | None) -> bool:
+        """Returns whether a key on `lease` belongs to another process.
+
+        A key without a lease has been edited, and still belongs to its owner before the edit.
+        """
+        if lease is None:
+            return self.is_replaced
+        return lease not in self._leases and not await self._is_restored(lease, timeout)
+
+    async def _is_restored(self, lease: str, timeout: Duration | None) -> bool:
         """Returns whether a lease comes from a backup.
 
         No process can renew such a lease, whose key may be that of a predecessor with the same id.
         """
-        if lease is None:
-            return False
         try:
             ok = await self._context.request("lease.get", {"lease": lease}, timeout)
         except HoldfastError as error:
@@ -188,26 +199,27 @@ class Registration(HidesInternals):
             raise
         return ok.get("isRestored") is True
 
-    def _replaced(self) -> None:
+    def _stand_by(self) -> None:
         if not self.is_replaced:
             self.is_replaced = True
-            self._again.set()
-            log.warning("%s: another process has registered under this id", self._key)
-            # There is no reason to keep renewing the lease.
-            self._context.spawn(self._session.close())
+            log.warning(
+                "%s: another process has registered under this id; "
+                "registering again when that process has left",
+                self._key,
+            )
 
     async def _keep(self) -> None:
-        """Recreates the key whenever it expires with its lease or is deleted manually."""
+        """Repairs the key whenever it expires, is deleted or loses its lease."""
         following = self._context.spawn(self._follow())
         try:
-            while not self.is_replaced:
+            while True:
                 await self._again.wait()
                 self._again.clear()
-                if self._is_over or self.is_replaced or self._context.is_closing:
+                if self._is_over or self._context.is_closing:
                     return
                 try:
                     async with self._writing:
-                        await self._write(None)
+                        await self._write(None, is_update=False)
                     # The write may have gone to another cluster, whose revisions can be lower.
                     following.cancel()
                     following = self._context.spawn(self._follow())
@@ -219,7 +231,7 @@ class Registration(HidesInternals):
             following.cancel()
 
     async def _follow(self) -> None:
-        """Watches the key to detect a manual deletion or a takeover by another process."""
+        """Watches the key to detect a deletion, an edit or a takeover by another process."""
         while True:
             params = {"key": self._key}
             how = {"start": self._revision + 1, "reached": self._revision}
@@ -241,10 +253,8 @@ class Registration(HidesInternals):
     def _notice(self, change: Change) -> None:
         if change.revision <= self._revision:
             return  # This instance has already overwritten the change.
-        if change.kind == "delete":
+        if change.kind == "delete" or not (change.lease in self._leases or self.is_replaced):
             self._again.set()
-        elif change.lease not in self._leases:
-            self._replaced()
 
 
 class Members(HidesInternals):

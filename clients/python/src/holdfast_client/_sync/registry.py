@@ -26,7 +26,7 @@ class Registry(Bridge[AioRegistry]):
         """Registers an instance for as long as this process runs.
 
         `value`, such as the instance's address, is stored as JSON. If another process is registered
-        under the same `id`, that process's registration is replaced.
+        under the same `id`, that process's registration is replaced until this process leaves.
         """
         inner = self._run(lambda one: one.register(value, id=id, ttl=ttl, timeout=timeout))
         return Registration(self._client, inner)
@@ -47,7 +47,7 @@ class Registration:
 
     @property
     def is_replaced(self) -> bool:
-        """True if another process has registered under the same id."""
+        """True while another process is registered under the same id."""
         return self._inner.is_replaced
 
     def update(self, value: Any, timeout: Duration | None = None) -> None:
