@@ -8,7 +8,7 @@ import type { Server } from "node:http";
 import { join } from "node:path";
 import { type Client, connect } from "holdfast-client";
 import type { Redis } from "ioredis";
-import type { Sql, TransactionSql } from "postgres";
+import postgres, { type Sql, type TransactionSql } from "postgres";
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from "vitest";
 import { realRedis } from "../redlock/redis.js";
 import { Cluster } from "./harness/cluster.js";
@@ -156,6 +156,27 @@ describe("in PostgreSQL", () => {
     leave();
     await later;
     expect(await older).toContain("a later holder than 33");
+    expect(await balances()).toEqual([51, 0]);
+  });
+
+  test("many rows: a holder that stalls in its transaction is rolled back, and cannot write later", async () => {
+    const { PGHOST: host = "", PGPORT, PGUSER: user = "" } = database.env;
+    const pool = postgres({ host, port: Number(PGPORT), user, database: "postgres", max: 1 });
+    onTestFinished(() => pool.end({ timeout: 0 }));
+    let outcome: Promise<unknown> = Promise.resolve();
+    const stalled = await new Promise<TransactionSql>(resolve => {
+      const older = fenced(pool, ["accounts/a"], 33, async tx => {
+        await give("a", 100)(tx);
+        resolve(tx);
+        await new Promise(() => {});
+      });
+      outcome = older.catch(String);
+    });
+    await fenced(sql, ["accounts/a"], 34, give("a", 1));
+    expect(await outcome).toContain("CONNECTION_CLOSED");
+    // The stalled process uses its pool again, and then continues with the transaction.
+    await pool`select 1`;
+    await expect(give("a", 1000)(stalled)).rejects.toThrow();
     expect(await balances()).toEqual([51, 0]);
   });
 });
