@@ -58,6 +58,18 @@ func (o leaseOption) applyPut(params fields) error {
 	return nil
 }
 
+// KeepLease makes a put keep the key's current lease or TTL, which a put otherwise removes. The
+// error of the put matches [ErrNotFound] if the key does not exist. The option cannot be combined
+// with [TTL] or [WithLease].
+func KeepLease() PutOption { return keepLeaseOption{} }
+
+type keepLeaseOption struct{}
+
+func (keepLeaseOption) applyPut(params fields) error {
+	params["keepLease"] = true
+	return nil
+}
+
 // noteEndedLease ends the lease that made the write k fail, if it is a lease of this client. The
 // event about its end may arrive later, and [Client.Lease] must not return the lease meanwhile.
 func (c *Client) noteEndedLease(k *call, err *Error) {

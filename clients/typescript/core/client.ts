@@ -6,7 +6,7 @@ import {
   type WireParamsOf,
   type WireResultOf,
 } from "holdfast-protocol";
-import { checkLabels, checkOptions, checkText, invalid } from "./arguments.js";
+import { checkLabels, checkOptions, checkText, invalid, CALL_OPTIONS, unknownOption } from "./arguments.js";
 import { bound, boundSource } from "./base/scope.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
@@ -80,6 +80,7 @@ const CONNECT_OPTIONS = new Set([
   "quiet",
   "intercept",
 ]);
+const LOCKS_OPTIONS = new Set(["prefix", "owner", "signal"]);
 const SESSION_OPTIONS = new Set(["ttlMs", "marginMs"]);
 
 /**
@@ -257,6 +258,7 @@ class ClientImpl implements Client {
       readonly signal?: AbortSignal;
     } = {},
   ): AsyncGenerator<LockSummary, void, undefined> {
+    checkOptions(options, LOCKS_OPTIONS);
     const { prefix, owner, signal } = options;
     const page = {
       limit: PAGE_SIZE,
@@ -293,6 +295,7 @@ class ClientImpl implements Client {
   }
 
   async ready(options?: CallOptions): Promise<void> {
+    checkOptions(options, CALL_OPTIONS);
     // A node welcomes a client even if its credentials are wrong, so only a request can check them.
     for (let mustAsk = this.#hasCredentials; mustAsk || this.state !== "ready"; mustAsk = false) {
       // `election.leader` is the smallest request that needs a quorum.
@@ -308,6 +311,8 @@ class ClientImpl implements Client {
     params: WireParamsOf<Name>,
     options?: CallOptions,
   ): Promise<WireResultOf<Name>> {
+    const error = unknownOption(options, CALL_OPTIONS);
+    if (error !== null) return Promise.reject(error);
     const wire = { ...params } as unknown as Readonly<Record<string, unknown>>;
     const call = new Call(operation, wire, ok => ok, genericPolicy(operation, wire));
     return this.#context.run(call, options) as Promise<WireResultOf<Name>>;

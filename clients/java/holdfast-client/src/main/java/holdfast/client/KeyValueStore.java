@@ -20,8 +20,22 @@ public final class KeyValueStore {
 
   /** Reads a key. The result includes every write that has completed. */
   public Optional<KeyValue> get(String key) {
+    return read(Fields.of("key", key));
+  }
+
+  /**
+   * Reads a key as it was at a revision.
+   *
+   * @throws HoldfastException with the code {@code HISTORY_GONE} if the revision is no longer in
+   *     the history
+   */
+  public Optional<KeyValue> get(String key, long revision) {
+    return read(Fields.of("key", key).with("revision", revision));
+  }
+
+  private Optional<KeyValue> read(Fields params) {
     try {
-      return Optional.of(KeyValue.from(transport.call("kv.get", Fields.of("key", key))));
+      return Optional.of(KeyValue.from(transport.call("kv.get", params)));
     } catch (HoldfastException e) {
       if (e.is("NO_SUCH_KEY")) {
         return Optional.empty();

@@ -1,5 +1,7 @@
 package holdfast.client;
 
+import static java.util.Objects.requireNonNull;
+
 import java.time.Duration;
 import java.util.Map;
 
@@ -24,16 +26,19 @@ public final class WriteOption {
 
   /** Writes only while the lock or leadership is held. */
   public static WriteOption heldBy(Held held) {
+    requireNonNull(held, "heldBy");
     return new WriteOption(Fields.of("heldBy", Map.of("key", held.key())), held);
   }
 
   /** Writes only while the run is claimed. */
   public static WriteOption heldBy(Run run) {
+    requireNonNull(run, "heldBy");
     return new WriteOption(Fields.of("heldBy", Map.of("key", run.key())), run);
   }
 
   /** Writes only while the item is claimed. */
   public static WriteOption heldBy(Item<?> item) {
+    requireNonNull(item, "heldBy");
     return new WriteOption(
         Fields.of("heldBy", Map.of("queue", item.queue(), "token", item.token())), item);
   }
@@ -56,6 +61,14 @@ public final class WriteOption {
   /** Writes only if the key has this value. */
   public static WriteOption ifValue(String value) {
     return new WriteOption(Fields.of("prevValue", value));
+  }
+
+  /**
+   * Makes a put keep the key's current expiry, which a put otherwise removes. The put fails with
+   * the code {@code NO_SUCH_KEY} if the key does not exist.
+   */
+  public static WriteOption keepLease() {
+    return new WriteOption(Fields.of("keepLease", true));
   }
 
   /** Makes the cluster delete the written key after this time, which is at least a second. */
