@@ -145,8 +145,14 @@ class Driver:
     async def do_put(self, command: dict[str, Any]) -> None:
         value = command.get("value", "x" * command.get("length", 0))
         client = self.clients[command["client"]]
-        guard = self.guard(command)
-        await client.kv.put(command["key"], value, timeout=self.timeout(command), **guard)
+        options = {"keep_lease": command.get("keepLease", False), **self.guard(command)}
+        if command.get("emptyCondition"):
+            options["if_revision"] = None
+        await client.kv.put(command["key"], value, timeout=self.timeout(command), **options)
+
+    async def do_get(self, command: dict[str, Any]) -> Any:
+        kv = self.clients[command["client"]].kv
+        return (await kv.get(command["key"], revision=command["revision"])).value
 
     async def do_delete(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].kv.delete(command["key"], **self.guard(command))

@@ -6,7 +6,14 @@ import {
   type WireParamsOf,
   type WireResultOf,
 } from "holdfast-protocol";
-import { checkLabels, checkOptions, checkText, invalid, CALL_OPTIONS, unknownOption } from "./arguments.js";
+import {
+  CALL_OPTIONS,
+  checkLabels,
+  checkOptions,
+  checkText,
+  invalid,
+  unknownOption,
+} from "./arguments.js";
 import { bound, boundSource } from "./base/scope.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";

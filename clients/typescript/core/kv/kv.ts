@@ -39,6 +39,7 @@ const PAGE_SIZE = 1000;
 
 const LIST_OPTIONS = callOptions("prefix", "keysOnly", "order");
 const WATCH_OPTIONS = new Set(["key", "prefix", "from", "signal"]);
+const GET_OPTIONS = callOptions("consistency", "revision");
 const PUT_OPTIONS = callOptions("ifRevision", "heldBy", "session", "ttlMs", "keepLease");
 const DELETE_OPTIONS = callOptions("ifRevision", "heldBy");
 const APPEND_OPTIONS = callOptions("heldBy", "session", "ttlMs");
@@ -56,6 +57,8 @@ export class KvImpl implements Kv {
   }
 
   get(key: Key, options?: GetOptions): Promise<Entry | null> {
+    const error = unknownOption(options, GET_OPTIONS);
+    if (error !== null) return Promise.reject(error);
     const params =
       options === undefined
         ? { key }

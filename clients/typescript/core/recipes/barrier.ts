@@ -2,6 +2,7 @@
  * A barrier blocks clients while it is closed. The barrier is stored as a key that exists only
  * while the barrier is closed.
  */
+import { CALL_OPTIONS, callOptions, checkOptions, SIGNAL_OPTION } from "../arguments.js";
 import { HoldfastError } from "../errors.js";
 import type { CallOptions, Client, Session } from "../types.js";
 
@@ -18,6 +19,8 @@ export interface Barrier {
   wait(options?: Pick<CallOptions, "signal">): Promise<void>;
 }
 
+const CLOSE_OPTIONS = callOptions("session");
+
 function closedByAnother(name: string, lease: string | undefined): HoldfastError {
   return new HoldfastError({
     code: "CONDITION_FAILED",
@@ -31,6 +34,7 @@ function closedByAnother(name: string, lease: string | undefined): HoldfastError
 export function barrier(hf: Client, name: string): Barrier {
   return {
     async close(options) {
+      checkOptions(options, CLOSE_OPTIONS);
       if (options?.session === undefined) {
         await hf.kv.put(name, "closed", options);
         return;
@@ -55,9 +59,11 @@ export function barrier(hf: Client, name: string): Barrier {
       }
     },
     async open(options) {
+      checkOptions(options, CALL_OPTIONS);
       await hf.kv.delete(name, options);
     },
     async wait(options = {}) {
+      checkOptions(options, SIGNAL_OPTION);
       for (;;) {
         // Watch from the revision of the read. The key's own revision may have left the history.
         const { count, revision } = await hf.call(

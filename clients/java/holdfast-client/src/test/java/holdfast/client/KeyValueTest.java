@@ -6,6 +6,7 @@ import static holdfast.client.WriteOption.ifAbsent;
 import static holdfast.client.WriteOption.ifPresent;
 import static holdfast.client.WriteOption.ifRevision;
 import static holdfast.client.WriteOption.ifValue;
+import static holdfast.client.WriteOption.keepLease;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.time.Duration.ofDays;
 import static java.time.Duration.ofSeconds;
@@ -15,6 +16,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import holdfast.client.HoldfastException.Outcome;
 import holdfast.client.Loss.Reason;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -109,6 +111,32 @@ class KeyValueTest extends ClientFixture {
         .containsExactly(1L, 2L, 3L, 2L);
     hf.call("sequence.set", Map.of("name", name, "nextNumber", 9_007_199_254_740_001L));
     assertThat(sequence.next()).isEqualTo(9_007_199_254_740_001L);
+  }
+
+  @Test
+  void keepLeaseKeepsTheExpiryAndGetReadsAnEarlierRevision() {
+    long revision = kv.put(name, "old", expireAfter(ofDays(1)));
+    Object lease = hf.call("kv.get", Map.of("key", name)).get("lease");
+    kv.put(name, "new", ifRevision(revision), keepLease());
+    assertThat(hf.call("kv.get", Map.of("key", name)))
+        .containsEntry("value", "new")
+        .containsEntry("lease", lease);
+    assertThat(kv.get(name, revision).orElseThrow().value()).isEqualTo("old");
+  }
+
+  @Test
+  void aConditionThatIsNullIsRejectedWithItsName() {
+    assertThat(assertThrows(NullPointerException.class, () -> heldBy((Held) null)))
+        .hasMessage("heldBy");
+    assertThat(assertThrows(NullPointerException.class, () -> ifValue(null)))
+        .hasMessage("prevValue");
+    for (String condition : List.of("prevRevision", "prevExist", "prevValue", "heldBy")) {
+      Map<String, Object> params = new HashMap<>(Map.of("key", name, "value", "x"));
+      params.put(condition, null);
+      assertThat(assertThrows(HoldfastException.class, () -> hf.call("kv.put", params)))
+          .hasMessageContaining(condition);
+    }
+    assertThat(kv.get(name)).isEmpty();
   }
 
   @Test
