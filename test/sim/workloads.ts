@@ -32,6 +32,7 @@ import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
 import { poisonings } from "./poisonings.js";
+import { privateLeases } from "./private-leases.js";
 import { purgedItems } from "./purges/program.js";
 import { queueKeys } from "./queue-tenants/keyed-program.js";
 import { queueTenants } from "./queue-tenants/program.js";
@@ -100,6 +101,7 @@ const RARE = {
   rotatedTokens: { oneIn: 12, parts: times(1, "rotator", rotatedTokens) },
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   knownLeases: { oneIn: 16, parts: times(2, "known", knownLeases) },
+  privateLeases: { oneIn: 16, parts: times(1, "borrower", privateLeases) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
   deadlines: {

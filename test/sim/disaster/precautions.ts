@@ -9,6 +9,7 @@ import {
   type Grant,
   type MachineOutput,
   SILENT,
+  SINCE,
   type StateMachine,
 } from "../../../src/state/index.js";
 import { sometimes } from "../coverage.js";
@@ -28,6 +29,8 @@ export class Precautions {
   readonly #greatest: { lock: number; claim: number };
   readonly #next = new Map<string, number>();
   #copiedCounter = 0;
+  /** The revision of the last change to a key, and the index of its entry. */
+  #written = { revision: 0, index: 0 };
   /** The earliest true time at which the quiet time may end. */
   quietUntilMs = Number.POSITIVE_INFINITY;
   /** The leases of the copy that have not ended yet. */
@@ -83,12 +86,27 @@ export class Precautions {
     return this.#site.nowMs < this.quietUntilMs;
   }
 
-  #wrote({ key, record, prev }: Change): void {
-    if (prev === null && record?.request != null && this.oldLeases.has(record.lease))
+  #wrote({ key, record, prev, revision }: Change): void {
+    const { appliedIndex: index, entryFormat } = this.#machine.possiblyHalfApplied;
+    this.#written = { revision, index };
+    if (prev !== null || record?.request == null) return;
+    if (this.oldLeases.has(record.lease))
       this.#site.fail(`${key} is requested with a lease from before the restore`);
+    const isOfEtcd = key.endsWith(`/${record.lease}`);
+    if (isOfEtcd && this.#isQuiet && entryFormat >= SINCE.quietEtcdLocks)
+      this.#site.fail(`etcd's key ${key} is created during the quiet time`);
   }
 
-  #granted({ key, token, lease }: Grant): void {
+  /** An observer that has seen a revision never asks for that revision again. */
+  #checkRevision(key: string, revision: number): void {
+    const { appliedIndex, entryFormat } = this.#machine.possiblyHalfApplied;
+    const wasSeen = revision === this.#written.revision && appliedIndex > this.#written.index;
+    if (wasSeen && entryFormat >= SINCE.revisionAfterQuietTime)
+      this.#site.fail(`${key} is granted at revision ${revision}, which observers have seen`);
+  }
+
+  #granted({ key, token, lease, revision }: Grant): void {
+    this.#checkRevision(key, revision);
     this.#site.note(`granted ${key} ${token} on ${lease}`);
     if (this.#isQuiet) this.#site.fail(`${key} is granted during the quiet time`);
     // A waiter in the copy keeps its old token. Its client cannot rely on the grant.

@@ -13,7 +13,7 @@ import { Program } from "./program.js";
 import { QueuePrograms } from "./queue-programs.js";
 import { Site } from "./site.js";
 import { tenantProgram } from "./tenant-program.js";
-import { etcdHolder, httpHolder, pollingHolder } from "./thin-holders.js";
+import { etcdHolder, httpHolder, mutexHolder, pollingHolder } from "./thin-holders.js";
 
 const BELIEFS_EVERY_MS = 20;
 /**
@@ -83,6 +83,8 @@ class DisasterRun {
     this.#start("producer", 1, queue.producer);
     this.#start("http", 1, httpHolder);
     this.#start("etcd", 1, etcdHolder);
+    // On the previous format, nothing keeps Go's mutex out during the quiet time.
+    if (this.#site.plan.format === "newest") this.#start("mutex", 1, mutexHolder);
     this.#start("poller", 1, pollingHolder);
     this.#start("invoicer", 2, invoicer);
     if (this.#site.plan.tenants === "on") this.#start("tenants", 2, tenantProgram);

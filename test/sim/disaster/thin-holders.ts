@@ -4,6 +4,7 @@
  * keep them safe.
  */
 import { sometimes } from "../coverage.js";
+import { lockerOf } from "../etcd-lockers.js";
 import { chooseLock } from "./lock-programs.js";
 import type { Program } from "./program.js";
 import { ANSWER_MS, type Reply, SingleCalls } from "./single-calls.js";
@@ -30,6 +31,12 @@ export function httpHolder(me: Program): Promise<void> {
 export function etcdHolder(me: Program): Promise<void> {
   const holder = new ThinHolder(me);
   return holder.withLeases(lease => holder.lockOverEtcd(lease));
+}
+
+/** Like `etcdHolder`, with the requests of Go's mutex, which waits for no grant. */
+export function mutexHolder(me: Program): Promise<void> {
+  const holder = new ThinHolder(me);
+  return holder.withLeases(lease => holder.lockByMutex(lease));
 }
 
 /** Polls for a lock with a private lease, and retries with the same idempotency key. */
@@ -84,6 +91,21 @@ class ThinHolder {
     await this.#hold(lease, null);
     const unlock = { method: "Unlock" as const, request: { key } };
     while (!lease.hasEnded && (await this.#calls.etcd(unlock)) === null);
+  }
+
+  async lockByMutex(lease: Lease): Promise<void> {
+    const mutex = lockerOf("Mutex", this.#lock, lease.id);
+    while (!lease.hasEnded) {
+      const reply = await this.#calls.etcd(mutex.enter, WAIT_MS);
+      const unlock = reply && mutex.leave(reply);
+      if (unlock === null) {
+        await this.#me.sleep(POLL_MS);
+        continue;
+      }
+      await this.#hold(lease, null);
+      while (!lease.hasEnded && (await this.#calls.etcd(unlock)) === null);
+      return;
+    }
   }
 
   async lockByPolling(key: string): Promise<void> {

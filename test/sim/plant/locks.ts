@@ -155,4 +155,14 @@ export const LOCKS: readonly Bug[] = [
     why: "an abandoned claim is repeated, although its claimant excluded that",
     overrides: only("slot"),
   },
+  {
+    name: "a second lock uses a private lease",
+    file: "dist/state/core/kv/check.js",
+    find: "state.applying.format < SINCE.unsharedPrivateLeases",
+    replace: "true",
+    withinSeeds: 5,
+    why: "releasing the first lock gives the second one to another client",
+    overrides: only("borrower"),
+    by: /ended with the private lease/,
+  },
 ];
