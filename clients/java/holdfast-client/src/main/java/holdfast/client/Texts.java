@@ -40,7 +40,13 @@ final class Texts {
     }
     if (bytes.length > maxBytes) {
       throw new IOException(
-          "the " + what + " " + file + " is larger than " + maxBytes / 1024 + " KiB; check the path");
+          "the "
+              + what
+              + " "
+              + file
+              + " is larger than "
+              + maxBytes / 1024
+              + " KiB; check the path");
     }
     boolean isUtf16 = bytes.length >= 2 && (bytes[0] & 0xfe) == 0xfe && (bytes[0] ^ bytes[1]) == 1;
     return withoutInvisible(new String(bytes, isUtf16 ? UTF_16 : UTF_8));
