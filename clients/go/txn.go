@@ -41,7 +41,7 @@ type Step struct {
 }
 
 // PutStep sets the value of key. A transaction may put each key only once. The only options that
-// apply to a step are [TTL] and [WithLease].
+// apply to a step are [TTL], [WithLease] and [KeepLease].
 func PutStep(key string, value []byte, options ...PutOption) Step {
 	params := fields{"key": key, "value": value}
 	for _, option := range options {

@@ -50,6 +50,9 @@ type command struct {
 
 	Service, ID string
 
+	KeepLease, EmptyCondition bool
+	Revision                  int64
+
 	Set      string
 	Count    int
 	SettleMs *int64
@@ -302,8 +305,17 @@ func (t *task) execute(
 			<-of.done
 			options = append(options, holdfast.HeldBy(of.result.(holdfast.Holder)))
 		}
+		if c.KeepLease {
+			options = append(options, holdfast.KeepLease())
+		}
+		if c.EmptyCondition {
+			options = append(options, holdfast.Condition{})
+		}
 		_, err := hf.KV.Put(ctx, c.Key, []byte(c.text()), options...)
 		return nil, err
+	case "get":
+		record, err := hf.KV.GetAt(ctx, c.Key, c.Revision)
+		return string(record.Value), err
 	case "delete":
 		var conditions []holdfast.Condition
 		if of != nil {
