@@ -394,8 +394,12 @@ final class Call implements AutoCloseable {
   }
 
   HoldfastException timedOut(Node node, long timeoutMs) {
+    return timedOut(node, timeoutMs, "");
+  }
+
+  HoldfastException timedOut(Node node, long timeoutMs, String advice) {
     timeouts++;
-    return temporary(node.toString(), "no response within " + timeoutMs + " ms", null);
+    return temporary(node.toString(), "no response within " + timeoutMs + " ms" + advice, null);
   }
 
   HoldfastException disconnected(Node node, IOException cause) {

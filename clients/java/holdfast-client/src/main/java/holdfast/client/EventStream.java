@@ -24,6 +24,7 @@ final class EventStream {
   private volatile boolean hasTimedOut;
   private volatile boolean isClosed;
   private long timeoutMs;
+  private boolean isSubscribing;
 
   /** {@code call} converts the errors. The stream must have started by {@code untilMs}. */
   EventStream(Transport transport, Node node, Call call, long untilMs) {
@@ -46,6 +47,7 @@ final class EventStream {
 
   /** Returns when the node has accepted the stream. */
   void subscribe(String operation, Fields params) throws IOException {
+    isSubscribing = true;
     try {
       begin(operation, params);
     } catch (HoldfastException e) {
@@ -86,7 +88,13 @@ final class EventStream {
 
   /** Converts the failure of a request. */
   HoldfastException unavailable(IOException cause) {
-    return hasTimedOut ? call.timedOut(node, timeoutMs) : call.disconnected(node, cause);
+    if (!hasTimedOut) {
+      return call.disconnected(node, cause);
+    }
+    // The preceding reads have succeeded, so the node is reachable.
+    String advice =
+        isSubscribing ? " (if a proxy is in front of the node, turn off its response buffering)" : "";
+    return call.timedOut(node, timeoutMs, advice);
   }
 
   /** Waits for the next message. Throws the error of a {@code failure} event. */

@@ -32,6 +32,12 @@ final class Subscription {
   /** The highest revision that this cluster is known to have reached. */
   private long reachedRevision;
 
+  /**
+   * The leader that a new observer has read, until its first event arrives. If the stream fails
+   * before that event, starting again would skip the terms since the observer's start.
+   */
+  private Fields initialLeader;
+
   private Subscription(Transport transport, String operation, Fields params, long from) {
     this.transport = transport;
     this.operation = operation;
@@ -50,7 +56,8 @@ final class Subscription {
   /** Opens the first stream. Like a call, this fails after the timeout or an interrupt. */
   void start() {
     try {
-      open(Clock.now() + transport.settings.timeoutMs());
+      Fields current = open(Clock.now() + transport.settings.timeoutMs());
+      initialLeader = operation.equals(OBSERVE) ? current : null;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw error("CANCELLED", "the thread was interrupted", e);
@@ -63,6 +70,7 @@ final class Subscription {
       try {
         Fields event = accept(stream.read());
         if (event != null) {
+          initialLeader = null;
           return event;
         }
         continue;
@@ -74,6 +82,12 @@ final class Subscription {
         }
       }
       stream.close();
+      if (initialLeader != null) {
+        Fields leader = initialLeader;
+        initialLeader = null;
+        nextRevision = leader.number("revision") + 1;
+        return leader;
+      }
       pause(jittered(RESTART_PAUSE_MS));
       open(Clock.NEVER);
     }
@@ -100,13 +114,13 @@ final class Subscription {
     nextRevision = 0;
   }
 
-  private void open(long untilMs) throws InterruptedException {
+  /** Returns the response to the read that preceded the stream. */
+  private Fields open(long untilMs) throws InterruptedException {
     long warnAtMs = Clock.now() + WARNING_AFTER_MS;
     try (var call = new Call(transport, operation)) {
       for (int failures = 1; ; failures++) {
         try {
-          attempt(call, untilMs);
-          return;
+          return attempt(call, untilMs);
         } catch (HoldfastException e) {
           if (!e.isTemporary()) {
             throw e;
@@ -140,7 +154,7 @@ final class Subscription {
     return ThreadLocalRandom.current().nextLong(maxMs / 2, maxMs + 1);
   }
 
-  private void attempt(Call call, long untilMs) throws InterruptedException {
+  private Fields attempt(Call call, long untilMs) throws InterruptedException {
     pause(0);
     Node node;
     try {
@@ -149,8 +163,9 @@ final class Subscription {
       throw call.temporary("DNS", e.getMessage(), e);
     }
     try {
-      subscribeAt(node, call, untilMs);
+      Fields current = subscribeAt(node, call, untilMs);
       transport.responded(node);
+      return current;
     } catch (HoldfastException e) {
       if (e.isTemporary()) {
         // Marking the node as silent would make all other streams leave a node that is only busy.
@@ -160,7 +175,7 @@ final class Subscription {
     }
   }
 
-  private void subscribeAt(Node node, Call call, long untilMs) throws InterruptedException {
+  private Fields subscribeAt(Node node, Call call, long untilMs) throws InterruptedException {
     var opened = new EventStream(transport, node, call, untilMs);
     stream = opened;
     try {
@@ -179,6 +194,7 @@ final class Subscription {
       }
       checkCluster(id, current.number("revision"));
       opened.subscribe(operation, params.with("from", nextRevision == 0 ? null : nextRevision));
+      return current;
     } catch (IOException e) {
       opened.close();
       pause(0);

@@ -2,6 +2,7 @@ package holdfast.client;
 
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import holdfast.client.EndingInTimeTest.Pause;
 import holdfast.client.HoldfastException.Outcome;
@@ -131,6 +132,31 @@ class StreamScenariosTest extends WatchFixture {
     // The current leader has not arrived yet, so the observer must not resume after the reset.
     resumed(90, 0).leader(90, "two");
     assertThat(nextLeader(observer)).isEqualTo("two");
+  }
+
+  @Test
+  void anObserverSkipsNoTermIfItsStreamFailsBeforeTheFirstLeader() throws Exception {
+    var observer = observer();
+    resumed(20, 11).leader(11, "one");
+    assertThat(nextLeader(observer)).isEqualTo("nobody");
+    assertThat(nextLeader(observer)).isEqualTo("one");
+  }
+
+  @Test
+  void aWatchThatAnOverloadedNodeRejectsKeepsItsFirstRevision() throws Exception {
+    var task = inBackground(() -> hf.kv().watchPrefix("a"));
+    Request rejected = node.next();
+    node.revision = 20;
+    rejected.reject("OVERLOADED", true);
+    assertThat(node.next().accept().from()).isEqualTo(11);
+    task.get();
+  }
+
+  @Test
+  void aStreamThatIsNeverAnsweredNamesBuffering() {
+    var builder = new HoldfastBuilder(Map.of()).endpoints(node.endpoint()).timeout(ofSeconds(3));
+    var impatient = connect(builder);
+    assertThatThrownBy(() -> impatient.kv().watchPrefix("a")).hasMessageContaining("buffering");
   }
 
   @Test
