@@ -284,6 +284,13 @@ export const FAULTS: readonly Fault[] = [
     step: { untold: "log", beyond: 1 },
   },
   {
+    name: "writes do not wait for an earlier watch",
+    find: /stream\.hold_writes\(\)/,
+    replace: "pass",
+    scenario: "writes wait in order until an earlier watch has its revision",
+    step: { untold: "kv.put" },
+  },
+  {
     name: "a lagging member counts as a recreated cluster",
     find: / and revision < self\.next:/,
     replace: ":",

@@ -82,6 +82,15 @@ describe("watch --current", () => {
     expect(values).toEqual(Array.from(values, (_, i) => values[0]! + i));
   });
 
+  test("reports a missing key as a delete, so that a restarted mirror removes its copy", async () => {
+    const script = 'echo "$HOLDFAST_WATCH_EVENT $HOLDFAST_WATCH_KEY $(cat)"';
+    const watch = start("watch", "missing", "--current", "--", "sh", "-c", script);
+    await watch.printed(/(delete)/);
+    await hf.kv.put("missing", "back");
+    await watch.printed(/(back)/);
+    expect(watch.out).toBe("delete missing \nput missing back\n");
+  });
+
   test("cannot be combined with --from", async () => {
     expect(await run("watch", "a", "--current", "--from", "1")).toMatchObject({ code: 2 });
   });

@@ -205,8 +205,8 @@ const ACTIONS = {
     return results.get(of).ack({ ...steps, ...limits(how) });
   },
   extend: ({ of }) => results.get(of).extend(),
-  async watch({ as, client, prefix, from }) {
-    for await (const { key } of clients.get(client).kv.watch({ prefix, from }))
+  async watch({ as, client, prefix, from }, signal) {
+    for await (const { key } of clients.get(client).kv.watch({ prefix, from, signal }))
       tell(as, { event: "change", key });
   },
   async live({ as, client, prefix }, signal) {
