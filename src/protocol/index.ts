@@ -28,7 +28,6 @@ export { findingPage } from "./finding-pages.js";
 export * from "./frames.js";
 export { errorSummary, STACK_MARKER, withoutEmptyStack, withoutStack } from "./item-errors.js";
 export { LIMITS } from "./limits.js";
-export { lockOfKey } from "./lock-keys.js";
 export { applyMask } from "./mask.js";
 export { msgpackProblem } from "./msgpack.js";
 export { unpackMarked } from "./msgpack-marks.js";

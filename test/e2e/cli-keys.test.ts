@@ -135,6 +135,7 @@ describe("deleting below a prefix", () => {
       { key: expect.stringMatching(/^late\/lock\//) },
       { key: "late/new" },
     ]);
+    await post("/v1/kv/delete", { prefix: "late/", locks: true });
   });
 
   test('refuses "", which is every key, except with --all', async () => {
