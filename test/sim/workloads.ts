@@ -39,6 +39,7 @@ import { queueTenants } from "./queue-tenants/program.js";
 import { rateLimitedWorkers } from "./rate-limited-workers.js";
 import { readers } from "./readers.js";
 import { appends, registers } from "./registers.js";
+import { replacedTrees } from "./replaced-trees.js";
 import { rotatedTokens } from "./rotated-tokens.js";
 import type { Overrides } from "./script.js";
 import type { ClientPlan } from "./shared-clients.js";
@@ -132,6 +133,7 @@ const RARE = {
   queueTenants: { oneIn: 10, parts: times(3, "queue-tenants", queueTenants) },
   keyedQueue: { oneIn: 10, parts: times(3, "queue-keys", queueKeys) },
   latestValues: { oneIn: 12, parts: times(3, "latest-values", latestValues) },
+  replacedTrees: { oneIn: 16, parts: times(1, "replacer", replacedTrees) },
   purgedItems: { oneIn: 25, parts: times(2, "purged-items", purgedItems) },
 } as const;
 const RARE_KINDS = Object.keys(RARE) as readonly (keyof typeof RARE)[];

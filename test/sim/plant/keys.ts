@@ -7,7 +7,7 @@ const common = { withinSeeds: 5, overrides };
 export const KEY_BUGS: readonly Bug[] = [
   {
     ...common,
-    name: "keys: a step that deletes a prefix ends locks",
+    name: "trees: a step that deletes a prefix ends locks",
     file: "dist/state/core/kv/txn.js",
     find: "endsLocks !== true",
     replace: "false",
@@ -16,7 +16,7 @@ export const KEY_BUGS: readonly Bug[] = [
   },
   {
     ...common,
-    name: "keys: a recreated key is also reported as deleted",
+    name: "trees: a recreated key is also reported as deleted",
     file: "dist/state/core/kv/planned-changes.js",
     find: "if (!this.#isRecreated(record))\n                    continue;",
     replace: "continue;",
@@ -25,7 +25,7 @@ export const KEY_BUGS: readonly Bug[] = [
   },
   {
     ...common,
-    name: "keys: an append keeps a trailing slash",
+    name: "trees: an append keeps a trailing slash",
     file: "dist/state/core/kv/append-prefix.js",
     find: "prefix.slice(0, end)",
     replace: "prefix",
