@@ -15,6 +15,7 @@ export interface Scenario {
   readonly nodes?: number;
   readonly startsAtFollower?: boolean;
   readonly startsSilent?: boolean;
+  readonly unlinked?: boolean;
   readonly welcomesLast?: boolean;
   readonly paceMs?: number;
   readonly withoutProbes?: boolean;
@@ -30,6 +31,7 @@ export interface Scenario {
 /** The timeout for each step, which is generous because the machine may be busy. */
 const PATIENCE_MS = 30_000;
 const LOOK_EVERY_MS = 10;
+const NO_LEADER = { leader: undefined, serving: false };
 
 const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
@@ -126,6 +128,23 @@ export class Player {
     cluster: ({ cluster }) => {
       this.#cluster.welcome = { ...this.#cluster.welcome, clusterId: cluster };
     },
+    others: ({ others, leaderless, afterMs = 0 }) => {
+      const { nodes, connection } = this.#cluster;
+      for (const node of nodes.filter(one => one !== connection?.node)) {
+        node.welcome = { clusterId: others, ...(leaderless === true ? NO_LEADER : {}) };
+        node.surveyDelayMs = Number(afterMs);
+      }
+    },
+    leaderless: () => {
+      const { connection } = this.#cluster;
+      if (connection === undefined) return;
+      connection.node.welcome = NO_LEADER;
+      connection.isServing = false;
+    },
+    asked: async ({ asked }) => {
+      await this.#until("a question", () => this.#cluster.surveys >= Number(asked));
+      if (this.#cluster.surveys > Number(asked)) throw new Error("the client asks too often");
+    },
     supports: ({ supports }) => {
       this.#cluster.welcome = { ...this.#cluster.welcome, features: supports };
     },
@@ -158,6 +177,7 @@ export class Player {
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     cluster.welcomesLast = scenario.welcomesLast === true;
     for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
+    cluster.isUnlinked = scenario.unlinked === true;
     cluster.storesKeys = scenario.storesKeys === true;
     cluster.isCrowded = scenario.crowded === true;
     cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);

@@ -4,6 +4,7 @@
  */
 import { createServer, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
+import { isDeepStrictEqual } from "node:util";
 import { Packr } from "msgpackr/pack";
 import { type WebSocket, WebSocketServer } from "ws";
 import { type Fields, healthyAnswer } from "./healthy-answer.js";
@@ -112,6 +113,10 @@ export class ScriptedCluster {
   readonly requests: Pending[] = [];
   /** The connections in the order of their hello messages. */
   readonly hellos: Connection[] = [];
+  /** The number of connections that only asked for a node's cluster, with an empty hello. */
+  surveys = 0;
+  /** If true, welcomes have no `linkedUrls`, so a client must ask all of its other endpoints. */
+  isUnlinked = false;
   readonly rules = new WireRules();
   readonly cancelled = new Set<number>();
   /** Operations whose requests wait for the scenario. */
@@ -293,6 +298,10 @@ export class ScriptedNode {
   readonly connections: Connection[] = [];
   /** If true, the node ignores all messages and sends nothing, but keeps its connections open. */
   isSilent = false;
+  /** Fields for this node's welcomes, which can place the node in a separate cluster. */
+  welcome: Fields = {};
+  /** How long the node takes to answer a client that only asks for its cluster. */
+  surveyDelayMs = 0;
   readonly #cluster: ScriptedCluster;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -329,6 +338,13 @@ export class ScriptedNode {
   receive(frame: readonly Fields[], connection: Connection): void {
     const cluster = this.#cluster;
     const hello = frame[0]?.hello as Fields | undefined;
+    if (frame.length === 1 && isDeepStrictEqual(hello, { v: 1 })) {
+      cluster.surveys += 1;
+      this.connections.splice(this.connections.indexOf(connection), 1);
+      const welcome = this.#welcomeOf(connection, []);
+      setTimeout(() => connection.send({ welcome }), this.surveyDelayMs).unref();
+      return;
+    }
     if (hello !== undefined) {
       connection.hello = hello;
       connection.renewsAtOnce = frame.some(({ op }) => op === "lease.keepalive");
@@ -355,11 +371,16 @@ export class ScriptedNode {
     const leases = ((connection.hello.leases ?? []) as string[]).map(
       lease => cluster.ended(lease) ?? { lease, remainingMs: 5000 },
     );
+    connection.send({ welcome: this.#welcomeOf(connection, leases) });
+  }
+
+  #welcomeOf(connection: Connection, leases: readonly Fields[]): Fields {
+    const cluster = this.#cluster;
     const { id: leader, url } = cluster.leader ?? this;
     const known = { v: 1, clusterId: "c1", nodeId: this.id, leader, leaderUrls: [url], leases };
-    connection.send({
-      welcome: { ...known, limits: {}, ...cluster.paceOf(connection), ...cluster.welcome },
-    });
+    const linked = cluster.isUnlinked ? {} : { linkedUrls: cluster.endpoints };
+    const stated = { ...cluster.paceOf(connection), ...cluster.welcome, ...this.welcome };
+    return { ...known, ...linked, limits: {}, ...stated };
   }
 
   /** Elects another node. A client that dialled both nodes at once must not end up there. */

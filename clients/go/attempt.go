@@ -104,6 +104,7 @@ func (a *attempt) run() {
 			a.s.fail(a, err)
 			return
 		}
+		cn.address = a.address
 		a.conn, cn.attempt, cn = cn, a, nil
 		c.startReader(a.conn)
 		a.s.judge(a)

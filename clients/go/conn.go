@@ -27,7 +27,8 @@ type dialFunc = func(ctx context.Context, network, address string) (net.Conn, er
 type conn struct {
 	ws       *websocket.Conn
 	socket   net.Conn
-	endpoint int // index into the client's endpoints
+	endpoint int    // index into the client's endpoints
+	address  string // the chosen address of the endpoint's name, if any
 	token    string
 	buf      []byte // the frame that is being read
 

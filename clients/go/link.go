@@ -31,6 +31,8 @@ type link struct {
 	paused   bool    // new requests are held back, because a move is about to change conn
 	changing bool    // calls are being told of a lost connection, and must not dial yet
 
+	check clusterCheck
+
 	probe int64 // the id of the unanswered probe, or 0
 	doubt doubt // a connection in doubt stays in use while a search looks for a better one
 
@@ -72,6 +74,7 @@ func (c *Client) closeConn() {
 	if cn := c.link.conn; cn != nil {
 		c.link.conn, c.link.changing, c.outbox = nil, true, outbox{}
 		c.hangUp(cn)
+		c.link.check.interrupt()
 		c.interruptCalls()
 		c.link.changing = false
 	}
@@ -184,6 +187,7 @@ func (c *Client) leaveCluster(next string) {
 	const why = "the endpoints now belong to a different cluster"
 	c.log(slog.LevelWarn, "holdfast: "+why+"; unless the cluster was restored or replaced, "+
 		"run holdfast status with the same endpoints", "cluster", next, "former", c.link.cluster)
+	c.link.check.verdict = unsurveyed
 	for _, l := range c.leases {
 		c.endLease(l, LostError{Reason: Revoked, explanation: why})
 	}

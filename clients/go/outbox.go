@@ -30,7 +30,7 @@ func (c *Client) send(k *call) {
 	k.state = unsent
 	if c.link.conn == nil {
 		c.connect()
-	} else if !c.waitsForStream(k) && !c.checksEarlierLease(k) {
+	} else if !c.waitsForStream(k) && !c.checksEndpoints(k) && !c.checksEarlierLease(k) {
 		c.enqueue(k)
 	}
 }

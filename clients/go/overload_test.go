@@ -163,6 +163,7 @@ func (v *virtualCluster) respond(node int, q *request) []fields {
 	}
 	switch {
 	case q.Hello != nil:
+		ok["linkedUrls"] = []string{"http://node0:2379", "http://node1:2379", "http://node2:2379"}
 		return []fields{{"welcome": ok}}
 	case state == partitioned:
 		return nil

@@ -52,7 +52,7 @@ type message struct {
 type welcome struct {
 	ClusterID, NodeID, Leader string
 	Leases                    []leaseStatus
-	Features                  []string
+	Features, LinkedURLs      []string
 	PaceMs                    float64
 	Serving                   *bool
 }

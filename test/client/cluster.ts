@@ -212,6 +212,7 @@ export class FakeNode {
         clusterId: "c1",
         nodeId: "a1",
         leader: "a1",
+        linkedUrls: this.cluster.nodes.map(({ url }) => url.replace("/v1/ws", "")),
         limits: {},
         leases,
         ...this.#pace,

@@ -60,7 +60,9 @@ class World(FakePlatform):
         is_serving = state != "isolated"
         paced = {"paceMs": self.pace, "serving": is_serving} if self.pace else {}
         if "hello" in message:
-            return {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "1", **paced}}
+            linked = [f"http://{one}" for one in self.endpoints.split(",")]
+            known = {"clusterId": "c", "nodeId": "1", "leader": "1", "linkedUrls": linked}
+            return {"welcome": {**known, **paced}}
         if "probe" in message:
             self.probes.append(self.now())
             return {"id": message["probe"], "ok": paced}

@@ -14,7 +14,8 @@ from holdfast_client._core.lease import Lease
 from holdfast_client._core.platform import FOREVER
 
 TTL = 15_000
-WELCOME = {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "2", "paceMs": 1000}}
+LINKED = {"linkedUrls": [f"http://{name}:1" for name in "abc"]}
+WELCOME = {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "2", "paceMs": 1000, **LINKED}}
 
 
 class Wire:

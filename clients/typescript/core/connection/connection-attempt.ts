@@ -81,6 +81,8 @@ export class ConnectionAttempt {
   isPreparing = false;
   /** The address that the owner has chosen, if any. */
   address: string | null = null;
+  /** All addresses of the endpoint's name, if the platform reports them. */
+  resolved: readonly string[] = [];
   welcome: Welcome | null = null;
   /** The time from the hello to the welcome. */
   roundTripMs = 0;
@@ -206,6 +208,7 @@ export class ConnectionAttempt {
       },
       choose: addresses => {
         this.#beginStep();
+        this.resolved = addresses;
         if (!this.#isOver) this.address = this.#owner.choose?.(this, addresses) ?? null;
         return this.address;
       },

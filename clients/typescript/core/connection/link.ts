@@ -42,6 +42,8 @@ export class Link {
   /** The optional features that the whole cluster supports, according to the connected node. */
   features: readonly unknown[] = [];
   readonly policy: Policy = new Policy();
+  /** The configured URLs, without the members that discovery adds. */
+  readonly endpoints: readonly string[];
   readonly #platform: Platform;
   readonly #options: LinkOptions;
   readonly #owner: LinkOwner;
@@ -65,6 +67,7 @@ export class Link {
   constructor(platform: Platform, options: LinkOptions, owner: LinkOwner) {
     this.#platform = platform;
     this.#options = options;
+    this.endpoints = [...options.urls];
     this.#owner = owner;
     this.#dialler = new Dialler(platform, this.policy, options, owner);
     this.#search = new Search(platform, this.policy, {
@@ -98,6 +101,11 @@ export class Link {
   /** The endpoint of the current or most recent connection. */
   get at(): number {
     return this.#at ?? this.home;
+  }
+
+  /** The attempt that has become the open connection. */
+  get current(): ConnectionAttempt | null {
+    return this.#current;
   }
 
   get isOpen(): boolean {

@@ -15,7 +15,7 @@ export interface EarlierLeasesOwner {
 }
 
 /** A revocation is checked too, because it would otherwise overtake the results on its lease. */
-const writesToHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
+export const writesToHold = ({ lease, undo }: Call): boolean => lease !== "" && undo === null;
 
 function codeFor({ op, params: { heldBy } }: Call): string {
   if (isFields(heldBy)) return "queue" in heldBy ? "NOT_CLAIMED" : "NOT_HELD";

@@ -9,7 +9,7 @@ import type { Platform } from "../platform.js";
 import { packable } from "../protocol/codec.js";
 import { type Call, type Fields, QUEUED, SETTLE } from "./call.js";
 import { Dispatcher } from "./dispatcher.js";
-import { EarlierLeases } from "./earlier-leases.js";
+import { EarlierLeases, type EarlierLeasesOwner } from "./earlier-leases.js";
 import {
   historyGone,
   notEncodable,
@@ -17,6 +17,7 @@ import {
   timeoutError,
   unreachableFor,
 } from "./failures.js";
+import { OneCluster } from "./one-cluster.js";
 import { type RequestsWatcher, Responses } from "./responses.js";
 import type { StartingStreams } from "./starting-streams.js";
 import type { StreamSink } from "./stream-sinks.js";
@@ -29,6 +30,7 @@ export class Requests {
   readonly #dispatcher: Dispatcher;
   readonly #responses: Responses;
   readonly #earlierLeases: EarlierLeases;
+  readonly #oneCluster: OneCluster;
   #closed: HoldfastError | null = null;
 
   constructor(platform: Platform, link: Link, watcher: RequestsWatcher) {
@@ -38,12 +40,15 @@ export class Requests {
       checkTimeouts(this.#dispatcher, nowMs),
     );
     this.#responses = new Responses(platform, this.#dispatcher, watcher);
-    this.#earlierLeases = new EarlierLeases({
+    const owner: EarlierLeasesOwner = {
       run: check => void this.run(check, Number.POSITIVE_INFINITY, undefined).catch(() => {}),
       send: call => this.#dispatcher.outbox.add(call),
       reject: ({ id }, error) => this.receive([{ id, error }]),
-    });
-    this.#dispatcher.intercept = call => this.#earlierLeases.holdsBack(call);
+    };
+    this.#earlierLeases = new EarlierLeases(owner);
+    this.#oneCluster = new OneCluster(platform, link, owner);
+    this.#dispatcher.intercept = call =>
+      this.#oneCluster.holdsBack(call) || this.#earlierLeases.holdsBack(call);
   }
 
   /** The listener for `lost`, `leaseEnded`, `itemLost` and `yield` events. */
@@ -312,6 +317,7 @@ export class Requests {
   /** Fails all calls and streams. Later calls are rejected with `closed`. */
   close(closed: HoldfastError): void {
     this.#closed = closed;
+    this.#oneCluster.disconnected();
     for (const call of this.#dispatcher.calls.all()) {
       this.fail(call, call.mayHaveTakenEffect ? outcomeUnknown(call, closed.message) : closed);
     }
@@ -351,10 +357,12 @@ export class Requests {
   }
 
   connected(hasLeader: boolean): void {
+    this.#oneCluster.connected();
     this.#dispatcher.connected(hasLeader);
   }
 
   disconnected(isMove: boolean): void {
+    this.#oneCluster.disconnected();
     this.#dispatcher.disconnected(isMove);
   }
 

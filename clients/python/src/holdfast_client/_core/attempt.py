@@ -54,6 +54,8 @@ class Attempt:
         self.at = at
         self.url = link.urls[at]
         self.address: str | None = None
+        #: All addresses of the endpoint's name.
+        self.resolved: list[str] = []
         self.stage: Stage = "dialled"
         self.is_overdue = self._is_used = self._is_over = False
         #: The local step that the attempt is waiting for. Its time does not count against the node.
@@ -168,6 +170,7 @@ class Attempt:
     def choose(self, addresses: list[str]) -> str | None:
         if self.preparing is not None and not self._is_over:
             self._begin_step(None)
+        self.resolved = addresses
         self.address = self._owner.choose(self, addresses)
         return self.address
 

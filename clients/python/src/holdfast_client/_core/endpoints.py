@@ -67,8 +67,11 @@ def leader_among(urls: list[str], status: Fields) -> int:
     if leader is None or leader == status.get("nodeId"):
         return -1
     member: Fields = next((m for m in status.get("members") or [] if m.get("id") == leader), {})
-    for told in member.get("clientUrls") or []:
-        url = re.sub(r"^http", "ws", str(told)).rstrip("/") + "/v1/ws"
-        if url in urls:
-            return urls.index(url)
-    return -1
+    listed = (url for url in advertised(member.get("clientUrls")) if url in urls)
+    return next(map(urls.index, listed), -1)
+
+
+def advertised(client_urls: object) -> list[str]:
+    """Converts the client URLs that a node reports to WebSocket URLs."""
+    told = client_urls if isinstance(client_urls, list) else []
+    return [re.sub(r"^http", "ws", str(url)).rstrip("/") + "/v1/ws" for url in told]

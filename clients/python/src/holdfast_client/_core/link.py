@@ -82,7 +82,8 @@ class Link:
         #: Until the next connection, these addresses are dialled only if a lookup returns them.
         self.suspects: set[str | None] = set()
         self.prober: Prober | None = None
-        self._current: Attempt | None = None
+        #: The attempt that has become the open connection.
+        self.current: Attempt | None = None
         self._failures: dict[str, str] = {}
         #: Cancels the move that is in progress. None at all other times.
         self.stop_move: Callable[[], None] | None = None
@@ -131,8 +132,8 @@ class Link:
         self._search.start()
 
     def send(self, frame: bytes) -> None:
-        if self.is_open and self._current is not None and self._current.wire is not None:
-            self._current.wire.send(frame)
+        if self.is_open and self.current is not None and self.current.wire is not None:
+            self.current.wire.send(frame)
 
     def renew_token(self, reason: str) -> None:
         """Reconnects with a new token after the node has rejected the current token."""
@@ -169,9 +170,9 @@ class Link:
         if self.prober is not None:
             self.prober.stop()
             self.prober = None
-        if self._current is not None:
-            self._current.drop()
-            self._current = None
+        if self.current is not None:
+            self.current.drop()
+            self.current = None
 
     # Called by Search.
 
@@ -216,7 +217,7 @@ class Link:
             attempt.drop()
             return
         early = attempt.use()
-        self._current, self.at, self.cluster = attempt, attempt.at, welcome.get("clusterId")
+        self.current, self.at, self.cluster = attempt, attempt.at, welcome.get("clusterId")
         self._state, self._opened_at = "open", now
         self._failures.clear()
         self.suspects.clear()
@@ -234,7 +235,7 @@ class Link:
     def receive(self, messages: list[dict[str, Any]]) -> None:
         if self.prober is not None:
             self.prober.received(messages)
-        renewal = None if self._current is None else self._current.renewal
+        renewal = None if self.current is None else self.current.renewal
         if renewal is not None and renewal.receive(messages):
             self.policy.renewed()
         self.owner.on_messages(messages)
@@ -251,8 +252,8 @@ class Link:
         if not self._failures:
             self._since = self._platform.now()
             self._search.failed_rounds = 0
-        if is_new and self._current is not None:
-            self._failures[shown(self._current.url)] = _REASONS[doubt]
+        if is_new and self.current is not None:
+            self._failures[shown(self.current.url)] = _REASONS[doubt]
         if self.owner.is_needed():
             self._search.start()
         if self.stop_move is not None:
@@ -268,8 +269,8 @@ class Link:
         """Gives up the open connection, which may have closed already, and dials the next node."""
         if not self.is_open:
             return
-        if self._current is not None:
-            self._failures[shown(self._current.url)] = reason
+        if self.current is not None:
+            self._failures[shown(self.current.url)] = reason
         self._drop()
         self._state = "changing"
         self._since = self._platform.now()

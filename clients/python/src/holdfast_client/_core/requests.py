@@ -13,6 +13,7 @@ from .call import KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
 from .earlier_leases import EarlierLeases
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, stored_denial, wait_over
 from .link import Link
+from .one_cluster import OneCluster
 from .open_calls import OpenCalls
 from .outbox import Outbox
 from .platform import FOREVER, DeadlineTimer, Fields, Platform
@@ -85,6 +86,9 @@ class Requests:
             lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
         )
         self.starting_streams = StartingStreams(self._put)
+        self._one_cluster = OneCluster(
+            platform, link, lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
+        )
         self._token_check = TokenCheck(link, lambda check: self.run(check, FOREVER))
         #: The time of the last successful keep-alive, which shows that the token was valid.
         self._accepted_at = -FOREVER
@@ -225,6 +229,7 @@ class Requests:
 
     def close(self, error: HoldfastError) -> None:
         self._closed = error
+        self._one_cluster.disconnected()
         for call in self._calls.all():
             unknown = outcome_unknown(call, error.message) if call.may_have_effect else error
             self.fail(call, unknown)
@@ -237,6 +242,7 @@ class Requests:
         self._outbox.features = message.get("features") or ()
 
     def connected(self) -> None:
+        self._one_cluster.connected()
         self._outbox.clear()
         self._stalled = False
         self._ahead = None
@@ -253,6 +259,7 @@ class Requests:
         self._outbox.flush()
 
     def disconnected(self) -> None:
+        self._one_cluster.disconnected()
         self._outbox.clear()
         self.starting_streams.disconnected()
         for call in self._calls.all():
@@ -311,7 +318,9 @@ class Requests:
 
     def _put(self, call: Call, is_alone: bool = False) -> None:
         call.state = State.QUEUED
-        if not self.starting_streams.holds(call) and not self.earlier_leases.holds(call):
+        if self.starting_streams.holds(call) or self._one_cluster.holds(call):
+            return
+        if not self.earlier_leases.holds(call):
             self._outbox.add(call, is_alone)
 
     # Responses.
