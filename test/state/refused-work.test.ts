@@ -73,8 +73,7 @@ describe("a step that keeps locks", () => {
     const copies = Array.from({ length: 1_000 }, () => ({
       command: txn([{ op: "delete", span }]),
     }));
-    const events = driver.apply(...copies);
-    expect(events.at(-1)).toMatchObject({ result: { kind: "refused" } });
+    expect(visits(() => driver.apply(...copies))).toBeLessThan(2 * MAX_WORK);
   });
 
   test("counts them as scanned", () => {
