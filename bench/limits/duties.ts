@@ -72,7 +72,7 @@ const expiry =
     return combined(reading, await untilQuiet(world));
   };
 
-/** Waits for the time limit of a lock whose private lease holds the most other locks. */
+/** Waits for the time limit of a lock whose private lease holds the most keys. */
 async function timeLimit(world: World): Promise<Reading> {
   const { node } = world;
   await node.erase();
@@ -80,7 +80,8 @@ async function timeLimit(world: World): Promise<Reading> {
   const name = "owner";
   await world.call("lock.configure", { name, maxHoldMs: 1_000 + world.scaled(4_000) });
   const { lease } = (await world.call("lock.acquire", { name, ttlMs: HOUR_MS })) as Leased;
-  await world.each("lock.acquire", world.scaled(LOCKS_PER_LEASE), n => ({ name: `${n}`, lease }));
+  const put = (n: number) => ({ key: `${n}`, value: "", lease });
+  await world.each("kv.put", world.scaled(LOCKS_PER_LEASE), put);
   await node.read();
   let reading = await untilQuiet(world);
   while (await hasOtherLeases(world)) reading = combined(reading, await untilQuiet(world));
@@ -134,7 +135,7 @@ export const DUTIES: readonly Duty[] = [
   },
   { about: "most long polls", state: "locks", inState: true, whenReduced: [], run: longPolls },
   {
-    about: "time limit of a lock with the most locks on its private lease",
+    about: "time limit of a lock with the most keys on its private lease",
     state: "empty",
     whenReduced: [],
     run: timeLimit,

@@ -644,7 +644,7 @@ describe("a transaction", () => {
     expect(driver.do(put)).toMatchObject({ code: "NOT_CLAIMED", details: { name: Q, token } });
   });
 
-  test("may put a key on the lease of the claim that it ends, or end that lease", () => {
+  test("may put a key on the lease of the claim that it ends", () => {
     const [driver, token] = begin({ id: "c", ttlMs: 5_000 });
     driver.do(
       txn([
@@ -653,10 +653,17 @@ describe("a transaction", () => {
       ]),
     );
     expect(driver.machine.state.leases.get("c")).toBeDefined();
+  });
+
+  test("may end the lease of the claim that it ends", () => {
+    const driver = new Driver();
+    // Only an older format lets a claim use a lock's private lease, but it can outlast the upgrade.
+    driver.format = SINCE.unsharedPrivateLeases - 1;
     driver.do({ kind: "lock.acquire", name: "l", lease: { id: "d", ttlMs: 5_000 }, wait: false });
     driver.do(push(["2"]));
     const result = driver.do(claim("d"));
     if (result.kind !== "claimed") throw new Error(result.kind);
+    driver.format = ENTRY_FORMAT;
     const [lock = ""] = leaseKeysOf(driver.machine.state, "d", 1);
     driver.do(
       txn([

@@ -53,12 +53,12 @@ export const locksOfSessions = preparing(async world => {
   }));
 });
 
-/** The lock `d/owner`, whose private lease holds the most other locks. Records its token. */
-export const locksOnPrivateLease = preparing(async world => {
+/** The lock `d/owner`, whose private lease holds the most keys. Records its token. */
+export const keysOnPrivateLease = preparing(async world => {
   const grant = await world.call("lock.acquire", { name: "d/owner", ttlMs: HOUR_MS });
   const { token, lease } = grant as { readonly token: number; readonly lease: string };
-  const lock = (n: number) => ({ name: `d/${scattered(n)}`, lease });
-  await world.each("lock.acquire", world.scaled(LOCKS_PER_LEASE), lock);
+  const put = (n: number) => ({ key: `d/${scattered(n)}`, value: "", lease });
+  await world.each("kv.put", world.scaled(LOCKS_PER_LEASE), put);
   world.numbers = [token];
 });
 

@@ -14,7 +14,7 @@ import {
 } from "../world.js";
 import { type Cases, inState } from "./case.js";
 import { page } from "./keys.js";
-import { locksInDirectory, locksOnPrivateLease } from "./lock-ranges.js";
+import { keysOnPrivateLease, locksInDirectory } from "./lock-ranges.js";
 
 const SHOWN = { owner: TEXT, labels: LABELS };
 const BLAME = { by: TEXT, why: REMARK };
@@ -157,9 +157,9 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
     inState("small", "to the most readers", w => holder(`gate${w.number(1)}`, w), gate),
     inState(
       "empty",
-      "most locks on its private lease",
+      "most keys on its private lease",
       world => holder("d/owner", world),
-      locksOnPrivateLease,
+      keysOnPrivateLease,
     ),
   ],
   "lock.check": [

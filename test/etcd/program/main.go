@@ -6,6 +6,7 @@
 //	                           ends, and prints what went wrong
 //	program retries ENDPOINTS  calls the Lock service with short timeouts, and counts overlaps
 //	program mutexes ENDPOINTS  does the same with concurrency.Mutex and concurrency.Election
+//	program once ENDPOINTS     acquires a mutex and wins an election, without a retry
 //	program mix ENDPOINTS      runs the steps that test/e2e/mixes sends to its input
 //
 // PROGRAM_USER, as NAME:PASSWORD, is whom it logs in as.
@@ -47,12 +48,13 @@ func main() {
 		"mix":     mix,
 		"mutexes": retrying(goMutex, goElection),
 		"notes":   notes,
+		"once":    once,
 		"recipes": recipes,
 		"retries": retrying(lockService),
 		"steady":  steady,
 	}
 	if len(os.Args) != 3 || programs[os.Args[1]] == nil {
-		fail(fmt.Errorf("usage: program mix|mutexes|notes|recipes|retries|steady ENDPOINTS"))
+		fail(fmt.Errorf("usage: program mix|mutexes|notes|once|recipes|retries|steady ENDPOINTS"))
 	}
 	programs[os.Args[1]](os.Args[2])
 }
