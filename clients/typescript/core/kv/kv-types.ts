@@ -72,8 +72,8 @@ export interface Kv {
   list(options: ListOptions): EntryList;
   /**
    * Yields every change exactly once and in order, even across reconnects. Starts at revision
-   * `from`, or when a node accepts the watch if `from` is omitted. An overloaded node can delay
-   * that indefinitely. To list keys and then follow their changes, pass `from: list.revision + 1`.
+   * `from`, or by default with this call, so that it reports the client's later writes. To list
+   * keys and then follow their changes, pass `from: list.revision + 1`.
    */
   watch(options: WatchOptions): AsyncIterable<Change>;
   /**

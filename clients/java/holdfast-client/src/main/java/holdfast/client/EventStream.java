@@ -93,7 +93,9 @@ final class EventStream {
     }
     // The preceding reads have succeeded, so the node is reachable.
     String advice =
-        isSubscribing ? " (if a proxy is in front of the node, turn off its response buffering)" : "";
+        isSubscribing
+            ? " (if a proxy is in front of the node, turn off its response buffering)"
+            : "";
     return call.timedOut(node, timeoutMs, advice);
   }
 
