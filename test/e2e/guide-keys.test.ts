@@ -1,5 +1,7 @@
 /** Types the shell commands of the guide for keys, and the README's requests, against a real node. */
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { type Client, connect } from "holdfast-client";
@@ -93,6 +95,34 @@ test.each(blocksFor("line"))("%s waits in line, unless its key expires", async (
   expect(await served).toContain(`working with token ${token}\n`);
   expect(await keysOf("line/")).toEqual([]);
 });
+
+const RENEWING = (["lock", "line"] as const).flatMap(topic =>
+  blocksFor(topic).map(([tool, block]) => [tool, topic, block] as const),
+);
+/** Runs `event` just before the renewal that the reader is told to repeat, and prints its status. */
+const withEvent = (block: string, event: string) =>
+  block.replace(/^(.*)# Repeat.*$/m, (_, renew) => `(${event}; ${renew}); echo "renewal: $?"`);
+
+test.each(RENEWING)(
+  "%s notices that the lease of its %s has ended",
+  async (_tool, _topic, block) => {
+    const revoke = `curl -s "$api/lease/revoke" -d "$(jq '{lease}' <<<"$grant$mine")"`;
+    expect(await (await shell())(withEvent(block, revoke))).toMatch(/renewal: [1-9]/);
+  },
+);
+
+test.each(RENEWING.filter(([tool]) => tool === "curl"))(
+  "%s gives up the renewal of its %s at a silent node",
+  async (_tool, _topic, block) => {
+    const silent = createServer(socket => socket.on("error", () => {})).listen(0, "127.0.0.1");
+    onTestFinished(() => void silent.close());
+    await once(silent, "listening");
+    const event = `api=http://127.0.0.1:${(silent.address() as AddressInfo).port}/v1`;
+    expect(await (await shell())(withEvent(block, event))).toContain("renewal: 28");
+    // A slow response before the work begins would use up the TTL too.
+    expect(block.slice(0, block.indexOf("# Repeat"))).not.toMatch(/curl (?!-sf -m 5 )/);
+  },
+);
 
 test.each(blocksFor("watch"))("%s reports a change", async (tool, block) => {
   const folder = mkdtempSync(join(tmpdir(), "holdfast-watch-"));
