@@ -43,7 +43,7 @@ describe("on a scripted node", () => {
     rowsOf<FunctionKind>({
       "lock function": "rejected expired, lock.release",
       leader: "election.resign, election.campaign",
-      partition: "lock.acquire",
+      partition: "lock.release, lock.acquire",
       item: "queue.ack, queue.claim",
       run: "onError TimeoutError, slot.finish failed",
       tick: "rejected expired",
