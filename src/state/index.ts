@@ -105,6 +105,7 @@ export {
 } from "./machine/skipping.js";
 export { SnapshotLoader } from "./machine/snapshot/loader.js";
 export type { StateView } from "./machine/snapshot/stream.js";
+export { CLUSTER_ID } from "./machine/system/cluster-id.js";
 export { type Imported, type ImportProblem, StateImport } from "./machine/system/import.js";
 export { isPlausibleTime, jumpTarget } from "./machine/system/jump.js";
 export { longestHoldMs } from "./machine/system/quiet-time.js";

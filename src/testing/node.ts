@@ -3,6 +3,7 @@
  * disk and network. The node can be killed and then restarted from its disk. It uses no real
  * sockets, and frames are transferred as written, without the WebSocket protocol.
  */
+import { NO_CLUSTER_ID } from "holdfast-protocol";
 import { FieldCodec } from "../api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../api/calls/validation.js";
 import { API_LIMITS } from "../api/limits.js";
@@ -206,6 +207,12 @@ function sessionContext(process: Process, coordinator: Coordinator): SessionCont
 }
 
 function accept(connection: Connection, context: SessionContext): void {
+  // A real node rejects the handshake until it knows its cluster's ID.
+  if (context.coordinator.status().clusterId === NO_CLUSTER_ID) {
+    connection.start({ received: () => {}, drained: () => {}, closed: () => {} });
+    connection.destroy();
+    return;
+  }
   const session: FrameSession = new FrameSession(context, {
     send: messages => void connection.write([encodeMsgpack(messages)]),
     bufferedBytes: () => connection.bufferedBytes,

@@ -34,8 +34,7 @@ async function start(memoryBytes: () => number) {
     () => new Promise<void>(resolve => replica.stop(resolve)),
     () => node.stop(),
   );
-  // The choice of the log format needs a running clock, and these calls do not depend on it.
-  await expect.poll(() => coordinator.status().awaitsFormat, QUICKLY).toBe(true);
+  await expect.poll(() => coordinator.status().state, QUICKLY).toBe("ready");
   const { reads } = replica.internals as ReplicaCore;
   const read = vi.spyOn(reads, "read");
   const metric = async (series: string): Promise<number> => {

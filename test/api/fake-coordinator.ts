@@ -66,7 +66,8 @@ export class FakeCoordinator implements Coordinator {
   standings: (leases: readonly string[]) => readonly LeaseStatus[] | null | "never" = leases =>
     leases.map(lease => ({ lease }));
   state: CoordinatorStatus["state"] = "ready";
-  awaitsFormat = false;
+  awaitsFirstEntries = false;
+  clusterId = "00c0ffee00c0ffee";
   isBlocked = false;
   unlinked: readonly string[] = [];
   /** The answer to `watchProgress`. */
@@ -223,7 +224,7 @@ export class FakeCoordinator implements Coordinator {
 
   status(): CoordinatorStatus {
     return {
-      clusterId: "00c0ffee00c0ffee",
+      clusterId: this.clusterId,
       nodeId: nodeId(0xa1),
       name: "one",
       term: term(3),
@@ -238,7 +239,7 @@ export class FakeCoordinator implements Coordinator {
       revision: rev(12),
       clusterTimeMs: 1,
       state: this.state,
-      awaitsFormat: this.awaitsFormat,
+      awaitsFirstEntries: this.awaitsFirstEntries,
       isBlocked: this.isBlocked,
       counters: { appliedCommands: 5 },
     };

@@ -1,5 +1,10 @@
 import { connect } from "node:net";
-import type { ServerMessage } from "holdfast-protocol";
+import {
+  ALLOW_NO_CLUSTER_ID,
+  ALLOW_STANDBY,
+  NO_CLUSTER_ID,
+  type ServerMessage,
+} from "holdfast-protocol";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { WebSocket } from "ws";
 import { API_LIMITS } from "../../src/api/limits.js";
@@ -25,8 +30,8 @@ interface Talk {
   say(messages: unknown): void;
 }
 
-async function talk(protocol: string | null, to: NodeUnderTest = node): Promise<Talk> {
-  const socket = new WebSocket(`ws://127.0.0.1:${to.port}/v1/ws`, protocol ?? []);
+async function talk(protocol: string | null, to: NodeUnderTest = node, query = ""): Promise<Talk> {
+  const socket = new WebSocket(`ws://127.0.0.1:${to.port}/v1/ws${query}`, protocol ?? []);
   const packed = protocol === MSGPACK;
   const made: Talk = {
     socket,
@@ -117,22 +122,23 @@ describe("a WebSocket", () => {
   });
 
   // The cluster id in the welcome would be wrong, and the client would take it for another cluster.
-  test("is refused while the node starts and does not know its cluster yet", async () => {
-    const starting = await startNode();
-    onTestFinished(() => starting.stop());
-    starting.coordinator.state = "starting";
-    await expect(talk(MSGPACK, starting)).rejects.toThrow("503");
-    starting.coordinator.state = "no-quorum";
-    (await talk(MSGPACK, starting)).socket.close();
-  });
-
-  test("is accepted while a new cluster chooses its log format", async () => {
-    const choosing = await startNode();
-    onTestFinished(() => choosing.stop());
-    Object.assign(choosing.coordinator, { state: "starting", awaitsFormat: true });
-    const { socket } = await talk(MSGPACK, choosing);
-    expect(socket.readyState).toBe(socket.OPEN);
-    socket.close();
+  test.each([
+    ["starts", { state: "starting" }, false],
+    ["has no leader", { state: "no-quorum" }, true],
+    ["waits for the first entries", { state: "starting", awaitsFirstEntries: true }, true],
+  ])("is refused while the node %s and has no cluster ID", async (_what, status, isForTools) => {
+    const early = await startNode();
+    onTestFinished(() => early.stop());
+    const { clusterId } = early.coordinator;
+    Object.assign(early.coordinator, status, { clusterId: NO_CLUSTER_ID });
+    await expect(talk(MSGPACK, early)).rejects.toThrow("503");
+    for (const query of [ALLOW_STANDBY, ALLOW_NO_CLUSTER_ID]) {
+      const tool = talk(MSGPACK, early, `?${query}`);
+      if (isForTools) (await tool).socket.close();
+      else await expect(tool).rejects.toThrow("503");
+    }
+    Object.assign(early.coordinator, { state: "no-quorum", clusterId });
+    (await talk(MSGPACK, early)).socket.close();
   });
 
   test("with an unknown subprotocol is refused", async () => {

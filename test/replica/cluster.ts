@@ -98,6 +98,7 @@ export class Cluster {
     );
     this.replicas = this.logs.logs.map((log, i) =>
       createReplica({
+        areMembersAlike: true,
         ...options,
         log,
         clock: {
@@ -130,7 +131,10 @@ export class Cluster {
     for (const replica of this.replicas) replica.start(() => {});
     this.loop.settle();
     this.logs.elect(this.log(1));
+    // A test that lets the leader choose the format must be able to interfere first.
+    if (options.areMembersAlike === false) return;
     this.loop.settle();
+    this.log(1).appends.length = 0;
   }
 
   log(node: number): FakeLog {
@@ -141,6 +145,8 @@ export class Cluster {
   firstDrawnLease(node: number): string {
     const random = new SeededRandom(node);
     random.below(2 ** 48); // its boot id
+    // The first leader has generated both halves of the cluster's ID.
+    if (node === 1) for (const _half of [0, 1]) random.below(2 ** 32 - 1);
     const [high, low] = [random.below(2 ** 21), random.below(2 ** 32)];
     return (high * 2 ** 32 + low).toString(16);
   }
@@ -193,10 +199,12 @@ export class Cluster {
     return asked.outcome.ok ? "ok" : asked.outcome.failure.code;
   }
 
-  /** Kinds of the commands committed so far, entry by entry. */
+  /** Kinds of the commands committed so far, entry by entry, except for the cluster's ID. */
   commandsCommitted(): string[][] {
     return this.logs.committed.map(({ payload }) =>
-      (decodeEntry(nodeBytes, payload)?.commands ?? []).map(({ command }) => command?.kind ?? "?"),
+      (decodeEntry(nodeBytes, payload)?.commands ?? [])
+        .map(({ command }) => command?.kind ?? "?")
+        .filter(kind => kind !== "system.identify"),
     );
   }
 }

@@ -10,7 +10,7 @@ export class MixedCluster extends Cluster {
   readonly down = new Set<number>();
 
   constructor(old: readonly number[], nodes = 3, oldFormat: number = BASE_ENTRY_FORMAT) {
-    super(nodes);
+    super(nodes, {}, {}, undefined, { areMembersAlike: false });
     this.old = new Set(old);
     this.logs.askFate = (_from, { id }, [, code]) =>
       this.down.has(id) || (code === RPC.openFormat && this.old.has(id)) ? "lose" : "deliver";

@@ -1,6 +1,7 @@
 /** The simulated cluster: its nodes, and the checks that follow its log. */
 import { randomStream } from "../../src/base/random.js";
 import type { Leadership } from "../../src/log/port/index.js";
+import { ClusterIds } from "./cluster-ids.js";
 import { Consensus } from "./consensus.js";
 import { sometimes } from "./coverage.js";
 import type { Drawn } from "./defaults.js";
@@ -21,6 +22,7 @@ export class SimCluster extends World {
   readonly consensus: Consensus;
   readonly membership: Membership;
   readonly format: LogFormat = new LogFormat(this);
+  readonly clusterIds = new ClusterIds(what => this.truth.fail(what));
   /** Faults of messages between peers, by direction. */
   readonly messageFaults = new Map<string, MessageFaults>();
   readonly messageFaultsHost: MessageFaultsHost;

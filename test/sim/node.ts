@@ -4,6 +4,7 @@
  * delivers is checked against the truth first.
  */
 
+import { NO_CLUSTER_ID } from "holdfast-protocol";
 import { DEFAULT_ELECTION_TIMING, type ElectionTiming } from "../../src/base/election-timing.js";
 import type { Connection } from "../../src/base/network.js";
 import { randomStream } from "../../src/base/random.js";
@@ -474,6 +475,7 @@ export class SimNode {
       turnEnded: () => {
         if (process.isAlive) host.turnEnded();
         if (process.isAlive) checkFingerprints(this.#replica);
+        if (process.isAlive) this.#cluster.clusterIds.check(this.name, this.#replica);
       },
       leadershipChanged: now => {
         if (!process.isAlive) return;
@@ -513,7 +515,7 @@ export class SimNode {
     const endpoints = new ClientEndpoints(this.#cluster, process, replica.coordinator);
     this.#endpoints = endpoints;
     open(WEBSOCKET_PORT, connection => {
-      if (this.stopping || replica.coordinator.status().state === "starting") {
+      if (this.stopping || replica.coordinator.status().clusterId === NO_CLUSTER_ID) {
         connection.start({ received: () => {}, drained: () => {}, closed: () => {} });
         connection.destroy();
       } else endpoints.serveSession(connection);

@@ -8,7 +8,9 @@ import type { Duplex } from "node:stream";
 import websocket from "@fastify/websocket";
 import type { FastifyInstance } from "fastify";
 import {
+  ALLOW_NO_CLUSTER_ID,
   applyMask,
+  NO_CLUSTER_ID,
   type ServerMessage,
   SUBPROTOCOLS,
   type Subprotocol,
@@ -60,6 +62,9 @@ function rejectForeign(header: string | undefined): void {
   });
 }
 
+const allowsNoClusterId = (request: IncomingMessage): boolean =>
+  allowsStandby(request) || (request.url ?? "").split(/[?&]/).includes(ALLOW_NO_CLUSTER_ID);
+
 const isUsualHandshake = ({ method, url, headers }: IncomingMessage): boolean =>
   method === "GET" && url === "/v1/ws" && isOurs(headers["sec-websocket-protocol"] ?? "");
 
@@ -80,7 +85,7 @@ export class WebSocketEndpoint {
   readonly #liveness: Liveness;
   readonly #sessions: Readonly<Record<Spelling, SessionContext>>;
   /** Remembered, because the coordinator's status is too expensive to read for each handshake. */
-  #isStarted = false;
+  #hasClusterId = false;
 
   constructor(context: ApiContext) {
     this.#context = context;
@@ -110,7 +115,7 @@ export class WebSocketEndpoint {
   ): void {
     const routed = createServer();
     upgrades.on("upgrade", (request: IncomingMessage, stream: Duplex, head: Buffer) => {
-      const isOpen = this.#hasStarted() && !this.#context.coordinator.isStandby;
+      const isOpen = this.#knowsClusterId() && !this.#context.coordinator.isStandby;
       if (isUsualHandshake(request) && isOpen && isAdmitted(request))
         app.websocketServer.handleUpgrade(request, stream, head, socket => {
           socket.on("error", terminateIfOpen);
@@ -141,7 +146,7 @@ export class WebSocketEndpoint {
         url: "/v1/ws",
         preValidation: async request => {
           rejectForeign(request.headers["sec-websocket-protocol"]);
-          this.#rejectEarly();
+          this.#rejectEarly(request.raw);
           if (this.#context.coordinator.isStandby && !allowsStandby(request.raw))
             throw new RequestError(IS_STANDBY);
         },
@@ -163,12 +168,18 @@ export class WebSocketEndpoint {
   }
 
   /**
-   * Rejects connections that arrive before the data directory is open. The welcome message needs
-   * the cluster id, which is unknown until then.
+   * Rejects connections until the node knows its cluster's ID, because a client would take the ID
+   * of a later welcome for another cluster. Operators' tools may connect once the node has started.
    */
-  #rejectEarly(): void {
-    if (this.#hasStarted()) return;
-    throw new RequestError({ code: "UNAVAILABLE", message: "the node is starting", details: {} });
+  #rejectEarly(request: IncomingMessage): void {
+    if (this.#knowsClusterId()) return;
+    const { state, awaitsFirstEntries, waitingFor } = this.#context.coordinator.status();
+    const hasStarted = state !== "starting" || awaitsFirstEntries === true;
+    if (hasStarted && allowsNoClusterId(request)) return;
+    const message = hasStarted
+      ? `the node serves no clients yet, because it is waiting for ${waitingFor ?? "a leader"}`
+      : "the node is starting";
+    throw new RequestError({ code: "UNAVAILABLE", message, details: {} });
   }
 
   /** Closes the connections that were opened before this node became a standby. */
@@ -178,11 +189,9 @@ export class WebSocketEndpoint {
       if (!this.#operators.has(session)) session.fail(IS_STANDBY, CLOSE.tryAgain);
   }
 
-  #hasStarted(): boolean {
-    if (this.#isStarted) return true;
-    const { state, awaitsFormat } = this.#context.coordinator.status();
-    this.#isStarted = state !== "starting" || awaitsFormat === true;
-    return this.#isStarted;
+  #knowsClusterId(): boolean {
+    this.#hasClusterId ||= this.#context.coordinator.status().clusterId !== NO_CLUSTER_ID;
+    return this.#hasClusterId;
   }
 
   #accept(socket: WebSocket, request: IncomingMessage): void {

@@ -228,6 +228,8 @@ export interface Connection {
 }
 
 export interface CoordinatorStatus extends LogStatus {
+  /** The ID that clients see, or `NO_CLUSTER_ID`. It replaces the ID that the peers use. */
+  readonly clusterId: string;
   /** The leader's client URLs. Absent if the leader or its URLs are unknown. */
   readonly leaderUrls?: readonly string[];
   /** Client URLs of all members, as far as they are known. */
@@ -244,8 +246,8 @@ export interface CoordinatorStatus extends LogStatus {
    * node knows of no leader.
    */
   readonly state: "starting" | "ready" | "no-quorum" | "stopping";
-  /** True if the node serves requests, and is "starting" only until a log format is chosen. */
-  readonly awaitsFormat?: boolean;
+  /** True if the node serves requests, and is "starting" only until it has a format and an ID. */
+  readonly awaitsFirstEntries?: boolean;
   /** True if the leader is known but has not accepted this node's commands for several seconds. */
   readonly isBlocked?: boolean;
   /** Counters for /metrics. The names are stable and include the unit. */

@@ -83,6 +83,7 @@ interface DiagnosisCore {
   readonly machine: StateMachine;
   readonly audit: { readonly rejectedLogins: RejectedLogins };
   readonly log: ReplicatedLog;
+  readonly clusterId: { get(): string };
   readonly rpc: PeerRpc;
   readonly bytes: Bytes;
   readonly time: NodeTime;
@@ -327,6 +328,7 @@ export class Diagnosis {
   #clusterWith(reports: ReadonlyMap<NodeId, NodeReport>, reportedMs: number): ClusterView {
     return {
       ...this.#members.view(this.#core.time.nowMs(), reportedMs, reports),
+      clusterId: this.#core.clusterId.get(),
       electionTimeoutMs: this.#core.limits.electionTimeoutMs,
       repeatedElections: this.#leader.repeatedElections,
       ignoredForce: this.#ignoredForce,

@@ -60,6 +60,7 @@ import { Outbox } from "../kernel/calls/outbox.js";
 import { Distance } from "../kernel/clock/distance.js";
 import { ClusterTime, NodeTime } from "../kernel/clock/time.js";
 import { TrustedClock } from "../kernel/clock/trusted-clock.js";
+import { ClusterId } from "../kernel/cluster-id.js";
 import { type LateParts, ReplicaCore } from "../kernel/core.js";
 import { Gate } from "../kernel/gate/gate.js";
 import { gatedClock, gatedLog, gatedSecrets } from "../kernel/gate/gated-ports.js";
@@ -220,9 +221,9 @@ function kernelParts(
   const breaks = new UnappliedBreaks(clusterTime);
   const batcher = new EntryBatcher(log, new EntryBuilder(bytes), stamp, limits, breaks);
   const boot = random.below(2 ** 48);
-  const awaitsJump = (): boolean => machine().awaitsJump;
+  const awaitsFirstEntries = (): boolean => machine().awaitsJump || machine().awaitsClusterId;
   const pace = snapshotPace(log, limits, time, scheduler);
-  const forProposals = { log, batcher, boot, bytes, limits, scheduler, self, awaitsJump, pace };
+  const forProposals = { log, batcher, boot, bytes, limits, scheduler, self, pace };
   const parts: KernelParts = {
     boot,
     version: options.version ?? "unknown",
@@ -238,9 +239,10 @@ function kernelParts(
     outbox: new Outbox(scheduler, time),
     gate,
     loadWaits: new LoadWaits(time, limits),
+    clusterId: new ClusterId(log, machine),
     formats,
-    proposals: new Proposals(forProposals),
-    reads: new Reads(log, limits, time, scheduler, awaitsJump),
+    proposals: new Proposals({ ...forProposals, awaitsFirstEntries }),
+    reads: new Reads(log, limits, time, scheduler, awaitsFirstEntries),
     distance: new Distance({ log, rpc, time, limits }),
     rpc,
     secrets: gatedSecrets(options.secrets, gate),

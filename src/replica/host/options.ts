@@ -80,6 +80,7 @@ export interface Replica {
   readonly internals: {
     readonly machine: StateMachine;
     readonly limits: ReplicaLimits;
+    readonly clusterId: { get(): string };
     readonly fingerprints: { readonly recent: readonly Fingerprint[] };
   };
   /** Starts the log. Calls `done` with null when this node is an active member. */

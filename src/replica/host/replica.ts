@@ -41,6 +41,7 @@ class Running implements Replica, LogHost {
         forwardingServer.leadershipChanged(core.log.leadership());
         core.modeCheck.started();
         core.firstFormat.started();
+        core.clusterId.started();
         turns.startTicks();
         done(null);
       });

@@ -26,6 +26,7 @@ import type { Outbox } from "./calls/outbox.js";
 import type { Distance } from "./clock/distance.js";
 import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
+import type { ClusterId } from "./cluster-id.js";
 import type { Gate } from "./gate/gate.js";
 import type { LoadWaits } from "./gate/load-waits.js";
 import type { ReplicaLimits } from "./limits.js";
@@ -61,6 +62,7 @@ export class KernelParts {
   readonly outbox: Outbox;
   readonly gate: Gate;
   readonly loadWaits: LoadWaits;
+  readonly clusterId: ClusterId;
   readonly formats: EntryFormat;
   readonly proposals: Proposals;
   readonly reads: Reads;
@@ -87,6 +89,7 @@ export class KernelParts {
     this.outbox = parts.outbox;
     this.gate = parts.gate;
     this.loadWaits = parts.loadWaits;
+    this.clusterId = parts.clusterId;
     this.formats = parts.formats;
     this.proposals = parts.proposals;
     this.reads = parts.reads;

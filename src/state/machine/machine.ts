@@ -48,6 +48,7 @@ import { settle, settleInSteps } from "./settle.js";
 import { Skipping, skip } from "./skipping.js";
 import type { StateView } from "./snapshot/stream.js";
 import { SnapshotStream } from "./snapshot/stream.js";
+import { CLUSTER_ID } from "./system/cluster-id.js";
 import { performJump } from "./system/jump.js";
 
 const MAX_CLUSTER_TIME_MS = 2 ** 52;
@@ -394,6 +395,16 @@ export class StateMachine {
   /** Whether the state was restored, and its revision will jump with the next entry. */
   get awaitsJump(): boolean {
     return this.#state.pendingJump !== null;
+  }
+
+  /** Whether the cluster has written no entry yet. */
+  get isEmpty(): boolean {
+    return this.#state.isEmpty;
+  }
+
+  /** Whether a later entry decides the cluster's ID. See `system/cluster-id.ts`. */
+  get awaitsClusterId(): boolean {
+    return this.isEmpty || this.#state.clusterId === CLUSTER_ID.pending;
   }
 
   /**

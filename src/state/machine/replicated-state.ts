@@ -38,13 +38,14 @@ import { SequenceKeys } from "../features/queues/sequences/keys.js";
 import { Sequences } from "../features/queues/sequences/sequences.js";
 import { WorkQueues } from "../features/queues/work-queues.js";
 import { ApplyContext } from "../kernel/apply-context.js";
-import { FIRST_ENTRY_FORMAT } from "../kernel/command/number.js";
+import { BASE_ENTRY_FORMAT, FIRST_ENTRY_FORMAT } from "../kernel/command/number.js";
 import { SINCE } from "../kernel/formats.js";
 import { raised, rememberedForDay, type StateLimits } from "../kernel/limits.js";
 import { SnapshotQueue } from "../kernel/snapshot-queue.js";
 import { NEVER, Timestamp } from "../kernel/timestamp.js";
 import { FEATURE_HOOKS } from "./feature-hooks.js";
 import { NOTHING_POSTPONED } from "./skipping.js";
+import { CLUSTER_ID } from "./system/cluster-id.js";
 import type { PendingJump } from "./system/jump.js";
 import { QuietTime } from "./system/quiet-time.js";
 import type { Restore } from "./system/recovery.js";
@@ -77,6 +78,8 @@ export class ReplicatedState {
   readonly reports = new Reports();
   readonly partitions = new PartitionSets();
   readonly quietTime = new QuietTime();
+  /** 16 hex digits, or a value of `CLUSTER_ID`. */
+  clusterId: string = CLUSTER_ID.derived;
   /** Set from a restore until the next entry. */
   pendingJump: PendingJump | null = null;
   /** The last restore since format 8, if there was one. */
@@ -139,6 +142,14 @@ export class ReplicatedState {
   }
 
   /**
+   * Whether the cluster has written no entry yet. An empty state has the format of the first
+   * release, but that release's entries carry a time.
+   */
+  get isEmpty(): boolean {
+    return this.entryFormat < BASE_ENTRY_FORMAT && this.wallTimeMs === 0;
+  }
+
+  /**
    * Switches to a newer format. Called for the first entry of that format. The leader writes such
    * an entry only after every member has reported that it can read the format.
    */
@@ -147,6 +158,7 @@ export class ReplicatedState {
       this.limits = raised(this.limits);
     if (this.entryFormat < SINCE.endedGrantsForDay && format >= SINCE.endedGrantsForDay)
       this.limits = rememberedForDay(this.limits);
+    if (this.isEmpty && format >= SINCE.randomClusterIds) this.clusterId = CLUSTER_ID.pending;
     this.entryFormat = format;
   }
 

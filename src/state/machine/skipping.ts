@@ -18,6 +18,7 @@ import { type Refusal, refuse } from "../kernel/command/result.js";
 import { SINCE } from "../kernel/formats.js";
 import { StateDigest } from "../kernel/snapshot/digest.js";
 import type { ReplicatedState } from "./replicated-state.js";
+import { CLUSTER_ID } from "./system/cluster-id.js";
 
 /**
  * The error that is thrown when applying a command fails. The state may be partly modified, so the
@@ -102,6 +103,9 @@ export function skip(state: ReplicatedState, command: Command): Refusal {
   if (command.kind === "partition.assign") postponePlans(state, command.name, POSTPONED_MS);
   if (command.kind === "system.configure")
     state.postponed = { ...state.postponed, limitsMs: state.clusterTimeMs + POSTPONED_MS };
+  // Nothing is served without an ID, so the cluster falls back to the derived ID.
+  if (command.kind === "system.identify" && state.clusterId === CLUSTER_ID.pending)
+    state.clusterId = CLUSTER_ID.derived;
   return refuse("INVALID_PARAMETER", {
     parameter: "command",
     problem: "it stopped the members of the cluster, and an operator had them skip it",

@@ -69,8 +69,8 @@ describe("a new cluster", () => {
     const { request } = s.log(1);
     s.log(1).request = (node, question, done) =>
       request(node, question, answer => s.loop.after(500, () => done(answer)));
-    s.result(s.client().call("kv.put", { key: "k", value: "" }));
     s.loop.advance(100);
+    s.old.add(3);
     s.logs.elect(s.log(1));
     expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
   });

@@ -15,7 +15,7 @@ function refusedAfterSnapshot(code: string): Failure[] {
   const batcher = { add: () => true };
   const scheduler = { schedule() {} };
   const proposals = new Proposals({
-    awaitsJump: () => false,
+    awaitsFirstEntries: () => false,
     log: log as never,
     batcher: batcher as never,
     pace: { delays: () => false },

@@ -6,8 +6,10 @@
  * then the members that remain ready must have the same state. Only if a forgotten election has
  * given one term two leaders may their states differ, and the members must then report that.
  */
+
 import type { LogFailure } from "../../../src/log/port/index.js";
 import { nodeChecksum } from "../../../src/server/ports/index.js";
+import { ClusterIds } from "../cluster-ids.js";
 import { oneOf } from "../disaster/choice.js";
 import { Machine, type MachineSite } from "../disaster/machine.js";
 import { ROOMY } from "../disaster/site.js";
@@ -35,6 +37,7 @@ class DamageRun extends World implements MachineSite {
     committed: (_, index, payload, term) => this.#committed(`${index} in ${term}`, payload),
     compare(): void {},
     fingerprinted(): void {},
+    clusterIds: new ClusterIds(what => this.#fail(what)),
   };
   readonly counts: Record<string, number> = { scenarios: 1 };
   readonly #machines: readonly Machine[];

@@ -12,6 +12,7 @@ import {
   SILENT,
   StateMachine,
 } from "../../../src/state/index.js";
+import { ClusterIds } from "../cluster-ids.js";
 import { sometimes } from "../coverage.js";
 import { load } from "./backup.js";
 import { SEQUENCES } from "./ledger.js";
@@ -40,6 +41,7 @@ export class Era {
   readonly machine: StateMachine;
   readonly precautions: Precautions;
   readonly tenants: TenantHistory;
+  readonly clusterIds: ClusterIds;
   readonly #site: Site;
   /** The restored state that precedes the log, or null if the log begins with an empty state. */
   readonly #base: Base | null;
@@ -57,6 +59,7 @@ export class Era {
     this.number = before === null ? 0 : before.number + 1;
     this.machine = base === null ? new StateMachine(nodeBytes) : load(base.state);
     this.tenants = new TenantHistory(this.machine, base?.tenants ?? [], site.fail.bind(site));
+    this.clusterIds = new ClusterIds(what => site.fail(what), before?.clusterIds);
     this.precautions = new Precautions(site, this.machine, before?.precautions ?? null, quietMs);
   }
 

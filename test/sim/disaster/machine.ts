@@ -1,4 +1,5 @@
 /** A machine of a disaster run. It keeps its name, and may belong to several clusters in turn. */
+import { NO_CLUSTER_ID } from "holdfast-protocol";
 import type { Connection } from "../../../src/base/network.js";
 import { randomStream } from "../../../src/base/random.js";
 import {
@@ -33,7 +34,7 @@ export const memberOf = (name: string): InitialMember => ({
 /** The run that a machine belongs to. */
 export interface MachineSite extends World {
   /** Checks the entries and the states of the current cluster. */
-  readonly era: Pick<Era, "compare" | "fingerprinted"> & {
+  readonly era: Pick<Era, "compare" | "fingerprinted" | "clusterIds"> & {
     committed(name: string, index: number, payload: Uint8Array, term: number): void;
   };
   /** Called when a node stops with an error. */
@@ -164,7 +165,13 @@ export class Machine {
       const open = (port: number, accepted: (connection: Connection) => void): void =>
         network.listen({ host: name, port }, accepted, () => {});
       const endpoints = new ClientEndpoints(site, process, replica.coordinator);
-      open(WEBSOCKET_PORT, one => endpoints.serveSession(one));
+      open(WEBSOCKET_PORT, one => {
+        if (replica.coordinator.status().clusterId !== NO_CLUSTER_ID) endpoints.serveSession(one);
+        else {
+          one.start({ received: () => {}, drained: () => {}, closed: () => {} });
+          one.destroy();
+        }
+      });
       open(ETCD_PORT, one => endpoints.serveEtcd(one));
       open(CALL_PORT, one => endpoints.serveCall(one, false));
     });
@@ -229,6 +236,7 @@ export class Machine {
       turnEnded: () => {
         host.turnEnded();
         checkFingerprints(this.replica);
+        era.clusterIds.check(name, this.replica);
       },
       onRequest: (from, question, answer) => host.onRequest(from, question, answer),
       snapshotWanted: () => host.snapshotWanted(),

@@ -6,6 +6,7 @@ import { ACCESS } from "./access.js";
 import type { Bug } from "./bug.js";
 import { CATCH_UP } from "./catch-up.js";
 import { CLIENT } from "./client.js";
+import { CLUSTER_ID_BUGS } from "./cluster-ids.js";
 import { COPIES } from "./copies.js";
 import { DEADLINE_BUGS } from "./deadlines.js";
 import { DIAGNOSIS_BUGS } from "./diagnosis.js";
@@ -67,4 +68,5 @@ export const BUGS: readonly Bug[] = [
   ...PARTITION_BUGS,
   ...RESTORE_BUGS,
   ...UPGRADE_BUGS,
+  ...CLUSTER_ID_BUGS,
 ];

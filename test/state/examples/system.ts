@@ -27,6 +27,13 @@ export function systemCommands(of: Subjects): Recipes<Kind> {
         ...dice.maybe(2, () => ({ isForced: true })),
       }),
     ],
+    "system.identify": [
+      1,
+      () => ({
+        kind: "system.identify",
+        clusterId: dice.one("00c0ffee00c0ffee", "0123456789abcdef"),
+      }),
+    ],
     "system.recover": [
       2,
       () => ({
@@ -42,5 +49,6 @@ export function systemCommands(of: Subjects): Recipes<Kind> {
 export const systemPermissions = (): PermissionCases<Kind> => ({
   "system.configure": [[{ kind: "system.configure" }, ANYBODY]],
   "system.restore": [[{ kind: "system.restore", quietMs: 0, keepsSequences: true }, ANYBODY]],
+  "system.identify": [[{ kind: "system.identify", clusterId: "00c0ffee00c0ffee" }, ANYBODY]],
   "system.recover": [[{ kind: "system.recover", quietMs: 0 }, ADMIN]],
 });

@@ -95,8 +95,8 @@ export class MemberWatch {
     nowMs: number,
     reportedMs: number,
     reports: ReadonlyMap<NodeId, NodeReport>,
-  ): Omit<ClusterView, "electionTimeoutMs" | "repeatedElections"> {
-    const { clusterId, nodeId, leader, peers, waitingFor = "" } = this.#log.status();
+  ): Omit<ClusterView, "clusterId" | "electionTimeoutMs" | "repeatedElections"> {
+    const { nodeId, leader, peers, waitingFor = "" } = this.#log.status();
     const connected = new Map(peers.map(peer => [peer.id, peer.connected]));
     const members = this.#log.members().map((member): MemberView => {
       const isSelf = member.id === nodeId;
@@ -114,6 +114,6 @@ export class MemberWatch {
     });
     const leaderlessMs = this.leaderlessMs(nowMs);
     const clocks = this.#wall.view();
-    return { clusterId, self: nodeId, members, leader, leaderlessMs, waitingFor, clocks };
+    return { self: nodeId, members, leader, leaderlessMs, waitingFor, clocks };
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Keeps a member of a new cluster from reporting that it is ready before the first leader has
  * chosen the log format (`kernel/proposals/entry-format.ts`). Until then, the member would reject
- * the newest features and advise an upgrade. Requests are served during the wait.
+ * the newest features and advise an upgrade. Requests wait for that choice too, because it
+ * decides the cluster ID (`host/leader/naming.ts`).
  *
  * The choice needs a reply from every member and may never be made, so the wait is limited.
  */

@@ -3,6 +3,7 @@
  * /metrics.
  */
 
+import { NO_CLUSTER_ID } from "holdfast-protocol";
 import type { NodeId } from "../../../base/ids.js";
 import type { CoordinatorStatus } from "../../coordinator/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
@@ -16,25 +17,31 @@ export function statusOf(core: ReplicaCore): CoordinatorStatus {
   const isLinked = (id: NodeId): boolean =>
     id === status.nodeId || status.peers.some(peer => peer.id === id && peer.connected);
   const state = stateOf(core);
-  const awaitsFormat = state === "ready" && core.firstFormat.isAwaited();
+  const clusterId = core.clusterId.get();
+  const awaited = state === "ready" ? awaitedOf(core, clusterId) : null;
   return {
     ...status,
-    ...(awaitsFormat
-      ? { awaitsFormat, waitingFor: "the new cluster to choose its log format" }
-      : {}),
+    clusterId,
+    ...(awaited === null ? {} : { awaitsFirstEntries: true, waitingFor: awaited }),
     ...(core.gate.isReloading ? { waitingFor: "the leader's snapshot to be loaded" } : {}),
     ...(leader === undefined ? {} : { leaderUrls: leader.clientUrls }),
     memberUrls: members.flatMap(({ clientUrls }) => clientUrls),
     linkedUrls: members.flatMap(({ id, clientUrls }) => (isLinked(id) ? clientUrls : [])),
     revision,
     clusterTimeMs,
-    state: awaitsFormat ? "starting" : state,
+    state: awaited === null ? state : "starting",
     isBlocked: core.proposals.blockedMs > 0,
     // The counters are expensive to collect, and most callers, such as handshakes, do not use them.
     get counters() {
       return life.counters();
     },
   };
+}
+
+/** Returns what a node with a leader still waits for in a new or restored cluster. */
+function awaitedOf({ firstFormat }: ReplicaCore, clusterId: string): string | null {
+  if (firstFormat.isAwaited()) return "the new cluster to choose its log format";
+  return clusterId === NO_CLUSTER_ID ? "the leader to record the cluster's ID" : null;
 }
 
 function stateOf(core: ReplicaCore): CoordinatorStatus["state"] {

@@ -1,7 +1,7 @@
 /**
  * The duties of the serving leader, which times leases, advances cluster time, answers keep-alives,
- * expires leases, makes runs of jobs due, assigns partitions and chooses the log entry
- * format. turns.ts drives these duties.
+ * expires leases, makes runs of jobs due, assigns partitions, and chooses the log entry format and
+ * the cluster's ID. turns.ts drives these duties.
  */
 
 import type { NodeId, Term } from "../../../base/ids.js";
@@ -37,6 +37,7 @@ import type { EntryFormat } from "../../kernel/proposals/entry-format.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
 import type { FlushScheduler } from "../turns/flush-scheduler.js";
 import { FirstEntry } from "./first-entry.js";
+import { Naming } from "./naming.js";
 
 /** The maximum amount of cluster time that can be lost when the leader changes. */
 const TIME_EVERY_MS = 5_000;
@@ -85,6 +86,7 @@ export class LeaderDuties {
   readonly planner: PartitionPlanner;
   readonly #parts: LeaderDutiesParts;
   readonly #firstEntry: FirstEntry;
+  readonly #naming: Naming;
   #servingTerm: Term | null = null;
   #leaseDue = false;
   /** The batcher's count of commands, and the cluster time at which the count last changed. */
@@ -94,6 +96,7 @@ export class LeaderDuties {
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts;
     this.#firstEntry = new FirstEntry(parts.wall, parts.time, parts.warn);
+    this.#naming = new Naming(parts.core, parts.batcher);
     const { breaks, clusterTime, core, limits, rpc, scheduler, time } = parts;
     const isPostponed = (lease: string): boolean => core().machine.isExpiryPostponed(lease);
     this.leaseClock = new LeaseClock(time, limits, proposeExpiry(core), isPostponed);
@@ -166,7 +169,7 @@ export class LeaderDuties {
     const { clusterTime, core, formats, time, wall } = this.#parts;
     if (!this.keepAlives.isIdle || !formats.isIdle) return 0;
     const { machine } = core();
-    if (machine.awaitsJump) return 0;
+    if (machine.awaitsJump || machine.awaitsClusterId) return 0;
     const wallMs = wall.nowMs();
     const deadlineMs = nextDeadlineMs(machine.state, wallMs);
     // A deadline by the wall clock is not part of `deadlineMs` until it has passed.
@@ -201,6 +204,18 @@ export class LeaderDuties {
     this.planner.tick();
     this.#advanceClusterTime();
     this.#parts.formats.tick();
+    this.establish();
+  }
+
+  /**
+   * Appends the first entries of a new or restored cluster. Requests wait for those entries, so this
+   * also runs between ticks.
+   */
+  establish(): void {
+    const term = this.#servingTerm;
+    if (term === null || this.#parts.core().life.phase === "starting") return;
+    this.#parts.formats.flush();
+    this.#naming.proceed(term);
   }
 
   /**

@@ -30,12 +30,12 @@ export class CopyState implements ReadTask {
   }
 }
 
-function copyOf({ copies, machine, log, version, wall }: ReplicaCore): StateCopy {
+function copyOf({ clusterId, copies, machine, log, version, wall }: ReplicaCore): StateCopy {
   const copy = copies.hold("backup", machine.snapshot());
-  const { clusterId, name } = log.status();
+  const { name } = log.status();
   const members = log.members();
   return {
-    clusterId,
+    clusterId: clusterId.get(),
     node: name,
     version,
     index: machine.appliedIndex,

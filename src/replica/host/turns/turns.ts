@@ -92,6 +92,7 @@ export class Turns {
     const isStarting = this.#tickedMs === Number.POSITIVE_INFINITY && !shutdown.isOver;
     if (isStarting && snapshots.isWanted) snapshots.look(core.time.nowMs());
     entries.turnEnded();
+    leader.establish();
     core.modeCheck.applied();
     grants.turnEnded();
     // Before answering the callers, append any batch that was held back until earlier entries were
@@ -121,6 +122,7 @@ export class Turns {
     core.keepAlives.flush();
     grants.flush();
     core.remaining.flush();
+    leader.establish();
     leader.expire();
     leader.jobs.flush();
     core.itemWaits.flush();

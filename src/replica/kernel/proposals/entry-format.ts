@@ -39,7 +39,7 @@ export interface EntryFormatPorts {
   readonly rpc: PeerRpc;
   readonly self: () => NodeId;
   readonly nowMs: () => number;
-  readonly machine: () => Pick<StateMachine, "entryFormat" | "awaitsJump" | "wallTimeMs">;
+  readonly machine: () => Pick<StateMachine, "entryFormat" | "awaitsJump" | "isEmpty">;
   readonly batcher: () => Pick<EntryBatcher, "appendTime" | "appendInFormat">;
   readonly note: (message: string) => void;
   readonly newest: number;
@@ -91,10 +91,13 @@ export class EntryFormat {
     return !this.#isChoosing && this.#ports.machine().entryFormat >= this.next;
   }
 
-  /** An empty state has the format of the first release, but that release's entries carry a time. */
   get isLogEmpty(): boolean {
-    const { entryFormat, wallTimeMs } = this.#ports.machine();
-    return entryFormat < BASE_ENTRY_FORMAT && wallTimeMs === 0;
+    return this.#ports.machine().isEmpty;
+  }
+
+  /** Whether this node, as the first leader of a new cluster, still waits for members' replies. */
+  get isChoosing(): boolean {
+    return this.#isChoosing;
   }
 
   /** Called when this node becomes the serving leader, which has applied all earlier entries. */
@@ -111,6 +114,11 @@ export class EntryFormat {
     this.#term = null;
     this.#opened = 0;
     this.#isChoosing = false;
+  }
+
+  /** Asks the members of a new cluster without waiting for the first tick. */
+  flush(): void {
+    if (this.#isChoosing && this.#ticks === 0) this.tick();
   }
 
   tick(): void {

@@ -52,8 +52,8 @@ export interface ProposalsOptions {
   readonly limits: ReplicaLimits;
   readonly scheduler: FlushScheduler;
   readonly self: () => NodeId;
-  /** Commands wait until the leader has appended a restored cluster's first entry. */
-  readonly awaitsJump: () => boolean;
+  /** Commands wait for the leader's first entries in a new or restored cluster. */
+  readonly awaitsFirstEntries: () => boolean;
   readonly pace: Pick<SnapshotPace, "delays">;
 }
 
@@ -64,7 +64,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #limits: ReplicaLimits;
   readonly #scheduler: FlushScheduler;
   readonly #self: () => NodeId;
-  readonly #awaitsJump: () => boolean;
+  readonly #awaitsFirstEntries: () => boolean;
   readonly #pace: ProposalsOptions["pace"];
   readonly #forwardingClient: ForwardingClient;
   readonly #table = new ProposalTable();
@@ -92,7 +92,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#limits = options.limits;
     this.#scheduler = options.scheduler;
     this.#self = options.self;
-    this.#awaitsJump = options.awaitsJump;
+    this.#awaitsFirstEntries = options.awaitsFirstEntries;
     this.#pace = options.pace;
     this.#forwardingClient = new ForwardingClient(options, this);
   }
@@ -163,7 +163,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    * whose deadline has not passed.
    */
   flush(nowMs: number): void {
-    if (this.#waiting === 0 || this.#awaitsJump()) return;
+    if (this.#waiting === 0 || this.#awaitsFirstEntries()) return;
     const now = this.#log.leadership();
     if (this.#handed > 0 && this.#term !== now.term) return;
     if (now.leader === null) return;
@@ -181,6 +181,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    * known not to be in the log.
    */
   entryOf(term: number): void {
+    if (this.#waiting > 0 && this.#awaitsFirstEntries()) this.#scheduler.schedule();
     if (this.#handed === 0 || term <= this.#term) return;
     this.#lastRefusal = null;
     this.#eachHanded(proposal => this.#takeBack(proposal));

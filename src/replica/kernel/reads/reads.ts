@@ -93,7 +93,7 @@ export class Reads {
   readonly #limits: ReplicaLimits;
   readonly #time: NodeTime;
   readonly #scheduler: FlushScheduler;
-  readonly #awaitsJump: () => boolean;
+  readonly #awaitsFirstEntries: () => boolean;
   readonly #deadlines = new Deadlines<PendingRead>();
   /** The reads that no leader has confirmed yet. */
   #waiting: PendingRead[] = [];
@@ -135,13 +135,13 @@ export class Reads {
     limits: ReplicaLimits,
     time: NodeTime,
     scheduler: FlushScheduler,
-    awaitsJump: () => boolean,
+    awaitsFirstEntries: () => boolean,
   ) {
     this.#log = log;
     this.#limits = limits;
     this.#time = time;
     this.#scheduler = scheduler;
-    this.#awaitsJump = awaitsJump;
+    this.#awaitsFirstEntries = awaitsFirstEntries;
     this.#quickBudget = time.budget("quickReads", () => scheduler.schedule());
     this.#longBudget = time.budget("longReads");
     this.expensive = new ExpensiveReads(limits, () => scheduler.schedule());
@@ -178,7 +178,8 @@ export class Reads {
     this.barriers++;
     this.#log.barrier(confirmed => {
       // Before the jump, a watch from a revision of the lost cluster would look like a future one.
-      const isCurrent = confirmed && !this.#awaitsJump();
+      // Before the cluster has an ID, a client could not tell where the result comes from.
+      const isCurrent = confirmed && !this.#awaitsFirstEntries();
       this.hasCaughtUp ||= isCurrent;
       if (isCurrent) this.#confirm(waiting);
       else this.#again(waiting);

@@ -67,6 +67,8 @@ export const ITEM = {
   restore: 110,
   /** Since format 9. */
   tenant: 111,
+  /** Since format 13. */
+  clusterId: 113,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

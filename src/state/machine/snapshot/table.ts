@@ -14,7 +14,7 @@ import { PARTITION_SETS } from "../../features/partitions/snapshot.js";
 import { SEQUENCES } from "../../features/queues/sequences/snapshot.js";
 import { WORK_QUEUES } from "../../features/queues/snapshot.js";
 import type { Section } from "../../kernel/snapshot/section.js";
-import { LAST_RESTORE, PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
+import { IDENTITY, LAST_RESTORE, PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
 import { RESPONSES } from "./dedup.js";
 
 export const SECTIONS: readonly Section[] = [
@@ -29,6 +29,7 @@ export const SECTIONS: readonly Section[] = [
   QUIET_TIME,
   PENDING_JUMP,
   LAST_RESTORE,
+  IDENTITY,
   WORK_QUEUES,
   SEQUENCES,
   ACCESS_CONTROL,

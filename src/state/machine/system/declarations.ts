@@ -2,6 +2,7 @@
 
 import { type Applied, command, onlyNodes } from "../../kernel/command/declare.js";
 import {
+  byteString,
   count,
   either,
   flagged,
@@ -12,6 +13,7 @@ import {
 } from "../../kernel/command/field.js";
 import type { ResultTable } from "../../kernel/command/result.js";
 import { SINCE } from "../../kernel/formats.js";
+import { applyIdentify } from "./cluster-id.js";
 import { applyConfigure } from "./configure.js";
 import { applyRecover } from "./recovery.js";
 import { applyRestore } from "./restore.js";
@@ -63,6 +65,12 @@ export const SYSTEM = {
     }),
     { dedupReserve: true, imposesDeadline: false, permission: onlyNodes },
   ),
+  /** Gives a new or restored cluster its ID of 16 hex digits (see `cluster-id.ts`). */
+  "system.identify": command(113, SINCE.randomClusterIds, struct({ clusterId: byteString }), {
+    dedupReserve: true,
+    imposesDeadline: false,
+    permission: onlyNodes,
+  }),
   /** Sets the remaining quiet time, or begins or ends the hold on sequences. */
   "system.recover": command(
     110,
@@ -88,5 +96,6 @@ export const SYSTEM_RESULTS = {
 export const APPLY_SYSTEM: Applied<typeof SYSTEM> = {
   "system.configure": applyConfigure,
   "system.restore": applyRestore,
+  "system.identify": applyIdentify,
   "system.recover": applyRecover,
 };

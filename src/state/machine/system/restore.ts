@@ -10,7 +10,8 @@
  *
  * A restore therefore makes revisions, tokens and sequences jump (`jump.ts`), and begins a quiet
  * time (`quiet-time.ts`). Since format 8 it also marks the leases (`lease/restored.ts`) and the
- * sequences (`sequences/restored.ts`) of the copy.
+ * sequences (`sequences/restored.ts`) of the copy. Since format 13 it drops the cluster's ID
+ * (`cluster-id.ts`).
  */
 
 import { invalid } from "../../core/kv/check.js";
@@ -23,6 +24,7 @@ import type { CommandOf } from "../../kernel/command/command.js";
 import type { CommandResult } from "../../kernel/command/result.js";
 import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../replicated-state.js";
+import { CLUSTER_ID } from "./cluster-id.js";
 import { continueAt, LAST_JUMP_TARGET, moveSequences, REVISIONS_SKIPPED } from "./jump.js";
 import { longestHoldMs } from "./quiet-time.js";
 
@@ -53,6 +55,7 @@ export function applyRestore(
   quietTime.settledTo = "";
   restoreJobs(state);
   if (state.applying.format >= SINCE.recordedRestores) markRestored(state, command);
+  if (state.entryFormat >= SINCE.randomClusterIds) state.clusterId = CLUSTER_ID.pending;
   return { kind: "configured" };
 }
 

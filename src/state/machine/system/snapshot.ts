@@ -1,10 +1,14 @@
-/** Stores the effects of a restore, the skipped commands and the postponed work in a snapshot. */
+/**
+ * Stores the cluster's ID, the effects of a restore, the skipped commands and the postponed work in a
+ * snapshot.
+ */
 
 import { count, type Field, list, struct, yesOrNo } from "../../kernel/command/field.js";
 import { storedText } from "../../kernel/snapshot/fields.js";
 import { ITEM } from "../../kernel/snapshot/format.js";
 import type { Section } from "../../kernel/snapshot/section.js";
 import { MAX_SKIPPED } from "../skipping.js";
+import { CLUSTER_ID } from "./cluster-id.js";
 import type { PendingJump } from "./jump.js";
 import { restoreRecord } from "./recovery.js";
 
@@ -20,6 +24,19 @@ const skippedRecord = struct({
   skipped: list(storedText, 1, MAX_SKIPPED),
   limitsMs: count,
 });
+
+export const IDENTITY: Section = {
+  parts: ({ clusterId }, out) => [
+    out.one(clusterId !== CLUSTER_ID.derived, ITEM.clusterId, into =>
+      storedText.write(into, clusterId),
+    ),
+  ],
+  load: (state, read) => ({
+    [ITEM.clusterId]: from => {
+      state.clusterId = read(storedText, from);
+    },
+  }),
+};
 
 export const QUIET_TIME: Section = {
   parts: ({ quietTime: { untilMs, settledTo } }, out) => [

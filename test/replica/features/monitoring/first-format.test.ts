@@ -1,7 +1,7 @@
 /** When a member of a new cluster begins to report that it is ready. */
 import { afterEach, expect, test, vi } from "vitest";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, StateMachine } from "../../../../src/state/index.js";
-import { Cluster } from "../../cluster.js";
+import type { Cluster } from "../../cluster.js";
 import { FakeCluster, FakeLog } from "../../fake-log.js";
 import { MixedCluster } from "../../mixed-cluster.js";
 
@@ -20,7 +20,7 @@ test.each([
 ])(
   "in a new cluster of %i, member %i accepts the newest features once it is ready",
   (size, node) => {
-    const s = new Cluster(size);
+    const s = new MixedCluster([], size);
     expect(s.loop.runUntil(() => stateOf(s, node) === "ready", 100)).toBe(true);
     expect(s.machines[node - 1]?.entryFormat).toBe(ENTRY_FORMAT);
     expect(s.code(s.client(node).call("queue.configuretenants", { name: "q", label: "t" }))).toBe(
@@ -30,21 +30,21 @@ test.each([
 );
 
 test("a follower waits for its own copy of the format", () => {
-  const s = new Cluster(3);
+  const s = new MixedCluster([]);
   s.log(3).lagging = true;
   s.loop.advance(500);
   expect(states(s)).toEqual(["ready", "ready", "starting"]);
 });
 
-test("an early write succeeds, and the status says what the member still waits for", () => {
+test("the status says what the member still waits for", () => {
   const s = new MixedCluster([]);
   s.down.add(3);
-  s.result(s.client(2).call("kv.put", { key: "k", value: "v" }));
+  s.loop.advance(100);
   expect(s.result(s.client(2).call("cluster.status", {}))).toMatchObject({
     state: "starting",
     waitingFor: "the new cluster to choose its log format",
   });
-  expect(s.replicas[1]?.coordinator.status().awaitsFormat).toBe(true);
+  expect(s.replicas[1]?.coordinator.status().awaitsFirstEntries).toBe(true);
 });
 
 test("a member that is connected but does not reply delays readiness by 3 s, under any leader", () => {
@@ -71,8 +71,9 @@ test("the wait begins with the first leader, not with the start or a failed elec
 });
 
 test("an absent member does not delay readiness, and the error names it as a possible cause", () => {
-  const s = new Cluster(3);
+  const s = new MixedCluster([]);
   s.log(3).isolated = true;
+  s.loop.advance(100);
   expect([stateOf(s, 1), stateOf(s, 2)]).toEqual(["ready", "ready"]);
   const call = s.client(2).call("queue.configuretenants", { name: "q", label: "t" });
   expect(() => s.result(call)).toThrow("A new cluster may be waiting for an absent member");
@@ -89,7 +90,8 @@ test("a member with the previous release does not delay readiness", () => {
 
 test("a member that starts with a log in the base format does not wait", () => {
   vi.spyOn(StateMachine.prototype, "entryFormat", "get").mockReturnValue(BASE_ENTRY_FORMAT);
-  expect(states(new Cluster(3))).toEqual(READY);
+  vi.spyOn(StateMachine.prototype, "isEmpty", "get").mockReturnValue(false);
+  expect(states(new MixedCluster([]))).toEqual(READY);
 });
 
 test("a member that joins a cluster on the base format does not wait", () => {
