@@ -59,8 +59,9 @@ async function answersAt(origin: string, signal: AbortSignal): Promise<Answer[]>
 }
 
 /**
- * Groups the nodes by cluster. IDs derive from the settings, so all nodes with the default settings
- * have equal IDs. Two processes that claim to be the same member therefore count as two clusters.
+ * Groups the nodes by cluster. Two processes that claim to be the same member count as two clusters,
+ * because a copied data directory keeps its IDs, and IDs from before log format 13 derive from the
+ * settings.
  */
 function byCluster(answers: readonly Answer[]): Map<string, string[]> {
   const instances = new Map<string, string[]>();

@@ -144,7 +144,7 @@ export class V2Keys {
       .send(`${JSON.stringify(error)}\n`);
   }
 
-  /** The cluster id is all zeros until the node has read its data, and constant afterwards. */
+  /** The cluster id is all zeros until the node knows it, and constant afterwards. */
   #clusterId(): string {
     if (/[^0]/.test(this.#knownId)) return this.#knownId;
     this.#knownId = this.#context.coordinator.status().clusterId;

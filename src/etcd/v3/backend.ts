@@ -240,10 +240,7 @@ export class Backend {
     };
   }
 
-  /**
-   * The cluster id and member id are known once the node has read its data, and never change
-   * afterwards.
-   */
+  /** The cluster id and member id are zero until the node knows them, and then never change. */
   #readIdentity(): Identity {
     if (this.#identity !== null) return this.#identity;
     const { clusterId, nodeId } = this.status;

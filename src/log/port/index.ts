@@ -231,7 +231,7 @@ export interface DiskTrouble {
 }
 
 export interface LogStatus {
-  /** 16 hex digits. */
+  /** The ID by which peers recognize each other, as 16 hex digits. Clients may see another ID. */
   readonly clusterId: string;
   readonly nodeId: NodeId;
   readonly name: string;

@@ -44,7 +44,7 @@ export const ClusterStatusParams = record({
   ),
 });
 export const ClusterStatusResult = record({
-  clusterId: Type.String({ description: "16 hex digits." }),
+  clusterId: Type.String({ description: "16 hex digits, all zeros until the node knows the ID." }),
   nodeId: NodeId,
   name: NodeName,
   version: Type.String(),

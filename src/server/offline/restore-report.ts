@@ -25,7 +25,7 @@ function sequencesText({ sequences, sequenceCount, quietMs }: Restored): string 
 export function restoreReport(restored: Restored): string {
   const { dataDir, name, clusterId, members, quietMs, keepsLeases } = restored;
   return [
-    `restored ${dataDir} as member ${name} of the new cluster ${clusterId}`,
+    `restored ${dataDir} as member ${name} of a new cluster, with restore ID ${clusterId}`,
     members.length === 1
       ? "it is the only member; start it with holdfast serve and the same name and data directory"
       : `restore the same file for each of ${members.join(", ")}, then start them all`,

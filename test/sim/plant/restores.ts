@@ -27,7 +27,7 @@ export const RESTORE_BUGS: readonly Bug[] = [
     file: "dist/state/machine/system/restore.js",
     find: "command.keepsLeases !== true",
     replace: "command.isForced !== true",
-    why: "the cluster's ID is unchanged, so no client can notice the loss",
+    why: "a client that sees no cluster ID, as over HTTP, cannot notice the loss",
     by: /from before the restore/,
   },
   {
