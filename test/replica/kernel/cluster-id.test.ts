@@ -95,7 +95,7 @@ test("each restore of a backup has no ID until its leader has written a new one"
     const { coordinator } = restored.elect().replicas[1]!;
     restored.loop.settle();
     expect(coordinator.status()).toMatchObject({ state: "starting", clusterId: NO_CLUSTER_ID });
-    restored.loop.runUntil(() => coordinator.status().state === "ready", 30_000);
+    restored.loop.advance(1_000);
     return sharedId(restored);
   });
   expect(new Set([...ids, sharedId(s), DERIVED, NO_CLUSTER_ID]).size).toBe(5);

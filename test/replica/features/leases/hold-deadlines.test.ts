@@ -7,6 +7,7 @@ import {
 } from "../../../../src/replica/features/leases/methods.js";
 import { SINCE } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
+import { MixedCluster } from "../../mixed-cluster.js";
 
 const NAME = "jobs/42";
 const TTL = 10_000;
@@ -113,7 +114,7 @@ describe("A keep-alive", () => {
   });
 
   it("renews no lease with a break through a node that has not learned the entry format", () => {
-    const s = new Cluster(3);
+    const s = new MixedCluster([]);
     s.log(2).lagging = true;
     s.loop.advance(1_000);
     expect(s.machines.map(one => one.entryFormat >= SINCE.holdDeadlines)).toEqual([

@@ -2,6 +2,8 @@ import { describe, expect, it, vi } from "vitest";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { StateMachine } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
+import { SINCE } from "../../../../src/state/index.js";
+import { MixedCluster } from "../../mixed-cluster.js";
 
 const TTL = 1_000;
 
@@ -336,7 +338,7 @@ describe("lease timers", () => {
   );
 
   it("other grants on the lease of a released grant are lost, also for the connection that released it", () => {
-    const s = new Cluster(1);
+    const s = MixedCluster.upgraded(3, SINCE.unsharedPrivateLeases - 1);
     const [owner, guest] = [s.client(), s.client()];
     const own = s.result(owner.call("lock.acquire", { name: "a", ttlMs: TTL })) as Held;
     const key = heldKey(s, guest, "b", own.lease);
