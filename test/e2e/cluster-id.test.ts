@@ -44,7 +44,7 @@ test("the ID survives a restart, but neither a loss of all data nor a takeover",
   const endpoints = cluster.endpoints.join();
   for (const command of ["status", "why"]) {
     const { out } = await new Holdfast([command], { endpoints }).ended;
-    expect(out).toMatch(/leader/);
+    expect(out).toMatch(/no (majority|leader)/i);
   }
   for (const node of others) node.start();
   const recreated = await idOf(cluster.nodes);
