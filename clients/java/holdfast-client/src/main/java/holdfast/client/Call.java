@@ -120,10 +120,12 @@ final class Call implements AutoCloseable {
     }
     long transferMs = body.length / BYTES_PER_MS;
     for (int failures = 1; ; failures++) {
-      long leftMs = untilMs - Clock.now();
-      long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(patienceMs);
       try {
-        return attempt(body, Math.min(timeoutMs, leftMs));
+        Node node = nextNode();
+        checkEndpoints(node, untilMs);
+        long leftMs = untilMs - Clock.now();
+        long timeoutMs = isSentOnce ? leftMs : waitMs + transferMs + patience(patienceMs);
+        return attempt(node, body, Math.min(timeoutMs, leftMs));
       } catch (HoldfastException e) {
         if (!e.isTemporary()) {
           throw e;
@@ -141,6 +143,23 @@ final class Call implements AutoCloseable {
         onRetry.accept(e);
         cancelled.await(pauseMs, MILLISECONDS);
       }
+    }
+  }
+
+  /** Throws if the request must not go to the node, because the endpoints span several clusters. */
+  private void checkEndpoints(Node node, long untilMs) throws InterruptedException {
+    // A holder must always be able to finish, and a retry must learn its outcome.
+    if (isRead || knownLease != null || RELEASES.contains(operation) || mayHaveApplied) {
+      return;
+    }
+    int timeoutsBefore = timeouts;
+    try {
+      transport.oneCluster.check(this, node, Math.min(patience(patienceMs), untilMs - Clock.now()));
+    } catch (HoldfastException e) {
+      if (e.isTemporary()) {
+        transport.nodes.failed(node, timeouts > timeoutsBefore);
+      }
+      throw e;
     }
   }
 
@@ -234,13 +253,19 @@ final class Call implements AutoCloseable {
 
   /** Sends the request once. If the node fails, the next attempt goes to another node. */
   Fields attempt(byte[] body, long timeoutMs) throws InterruptedException {
-    Node node;
+    return attempt(nextNode(), body, timeoutMs);
+  }
+
+  private Node nextNode() throws InterruptedException {
     try {
-      node = route.node();
+      return route.node();
     } catch (UnknownHostException e) {
       checkCancelled();
       throw temporary("DNS", e.getMessage(), e);
     }
+  }
+
+  private Fields attempt(Node node, byte[] body, long timeoutMs) throws InterruptedException {
     int timeoutsBefore = timeouts;
     try {
       Fields response = attemptAt(node, body, timeoutMs);
@@ -262,7 +287,13 @@ final class Call implements AutoCloseable {
     boolean couldHaveApplied = mayHaveApplied;
     boolean couldHaveReachedNode = mayHaveReachedNode;
     proxyStatus = 0;
-    return resultOf(node, exchange(node, body, timeoutMs), couldHaveApplied, couldHaveReachedNode);
+    HttpResponse response = exchange(node, path, body, timeoutMs);
+    return resultOf(node, response, couldHaveApplied, couldHaveReachedNode);
+  }
+
+  /** Gets a path that needs no credentials. This does not count as an attempt of the request. */
+  HttpResponse get(Node node, String openPath, long timeoutMs) throws InterruptedException {
+    return exchange(node, openPath, null, timeoutMs);
   }
 
   /** Returns the result of a read that an {@link EventStream} has sent, or throws its error. */
@@ -336,7 +367,8 @@ final class Call implements AutoCloseable {
     return HoldfastException.of(operation, error, mayHaveApplied, isTemporary);
   }
 
-  private HttpResponse exchange(Node node, byte[] body, long timeoutMs)
+  /** {@code body} is null for {@link #get}. */
+  private HttpResponse exchange(Node node, String target, byte[] body, long timeoutMs)
       throws InterruptedException {
     checkCancelled();
     HttpConnection used;
@@ -362,11 +394,7 @@ final class Call implements AutoCloseable {
       if (!used.isConnected()) {
         used.connect(node.address, transport.settings.tls());
       }
-      mayHaveApplied = !isRead;
-      mayHaveReachedNode = true;
-      sentAtMs = Clock.now();
-      authorization = header.get();
-      HttpResponse response = used.post(path, authorization, knownLease, body);
+      HttpResponse response = body == null ? used.get(target) : post(used, target, body);
       isReusable = response.keepsAlive() && used.isOpen();
       return response;
     } catch (IOException e) {
@@ -382,6 +410,14 @@ final class Call implements AutoCloseable {
       transport.ended(used);
       route.finished(node, used, isReusable && isInTime && !isCancelled());
     }
+  }
+
+  private HttpResponse post(HttpConnection used, String target, byte[] body) throws IOException {
+    mayHaveApplied = !isRead;
+    mayHaveReachedNode = true;
+    sentAtMs = Clock.now();
+    authorization = header.get();
+    return used.post(target, authorization, knownLease, body);
   }
 
   private void checkCancelled() throws InterruptedException {

@@ -72,6 +72,15 @@ final class HttpConnection {
     } catch (IOException e) {
       return earlyRejection(e);
     }
+    return response();
+  }
+
+  HttpResponse get(String path) throws IOException {
+    out.write((head("GET", path) + "\r\n\r\n").getBytes(ISO_8859_1));
+    return response();
+  }
+
+  private HttpResponse response() throws IOException {
     HttpResponse response = HttpResponse.read(in);
     idleSinceMs = Clock.now();
     return response;
@@ -87,14 +96,13 @@ final class HttpConnection {
     return in;
   }
 
+  private String head(String method, String path) {
+    return method + " " + path + " HTTP/1.1\r\nHost: " + endpoint.host() + ":" + endpoint.port();
+  }
+
   private byte[] request(String path, String authorization, String knownLease, byte[] body) {
     String head =
-        "POST "
-            + path
-            + " HTTP/1.1\r\nHost: "
-            + endpoint.host()
-            + ":"
-            + endpoint.port()
+        head("POST", path)
             + (authorization == null ? "" : "\r\nAuthorization: " + authorization)
             + (knownLease == null ? "" : "\r\nHoldfast-Known-Lease: " + knownLease)
             + "\r\nContent-Type: application/json\r\nContent-Length: "

@@ -22,6 +22,12 @@ final class Node {
   /** The node's cluster when it was last inspected, or "" before the first inspection. */
   volatile String clusterId = "";
 
+  /**
+   * The cluster ID that {@link OneCluster} has obtained since the node's last failure, or null. It
+   * is empty if a proxy hides the ID.
+   */
+  volatile String reportedId;
+
   /** The first response after this time causes another inspection. */
   volatile long inspectAtMs;
 

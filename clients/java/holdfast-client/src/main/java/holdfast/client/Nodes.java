@@ -107,6 +107,7 @@ final class Nodes {
       node.avoidUntilMs = now + AVOID_MS;
     }
     node.inspectAtMs = now; // The node may return in another role.
+    node.reportedId = null;
     if (node == current.get()) {
       List<Node> others = new ArrayList<>(nodes);
       Collections.rotate(others, -others.indexOf(node));

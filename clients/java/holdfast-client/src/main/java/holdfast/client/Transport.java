@@ -32,6 +32,7 @@ final class Transport implements Route {
   final Settings settings;
   final Threads threads;
   final Nodes nodes;
+  final OneCluster oneCluster = new OneCluster(this);
 
   /** Whether a node has ever accepted a request. Until then, a rejection is a wrong setting. */
   volatile boolean hasSucceeded;
