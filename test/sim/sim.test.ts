@@ -18,6 +18,10 @@ test("a cluster under random faults keeps its guarantees, twice in the same way"
   expect(await passes({})).toBe(digest);
 });
 
+test("a watch reports its client's later writes under random faults", async () => {
+  await passes({ workloads: Array(4).fill("own-writes") });
+});
+
 test("programs keep running through a takeover and a restore, twice in the same way", async () => {
   const plan = "first=standby,second=restore,outage=short,sequences=hold,tenants=off";
   const disaster = parseDisaster(plan);

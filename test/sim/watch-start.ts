@@ -8,7 +8,11 @@ import type { SimClient } from "./client.js";
 interface Message {
   readonly id?: number;
   readonly op?: string;
-  readonly params?: { readonly from?: number; readonly prefix?: string };
+  readonly params?: {
+    readonly from?: number;
+    readonly prefix?: string;
+    readonly countOnly?: boolean;
+  };
   readonly ok?: { readonly revision?: number };
   readonly changes?: readonly { readonly modRevision: number }[];
 }
@@ -18,6 +22,9 @@ export class WatchStart {
   readonly #prefix: string;
   readonly #askedAt: number;
   readonly #ids = new Set<number>();
+  /** The reads that may provide the revision if the node has no room for the watch. */
+  readonly #readIds = new Set<number>();
+  #readRevision: number | null = null;
   #revision: number | null = null;
 
   /** Observes the next watch of `prefix`. The client must not watch that prefix twice at once. */
@@ -45,12 +52,20 @@ export class WatchStart {
   }
 
   #sent({ id, op, params }: Message): void {
-    const isOwn = op === "watch.start" && params?.prefix === this.#prefix;
-    if (isOwn && params.from === undefined && id !== undefined) this.#ids.add(id);
+    if (id === undefined || params?.prefix !== this.#prefix) return;
+    if (op === "kv.range" && params.countOnly === true) this.#readIds.add(id);
+    if (op !== "watch.start") return;
+    if (params.from === undefined) this.#ids.add(id);
+    else {
+      this.#ids.delete(id);
+      if (params.from - 1 === this.#readRevision) this.#stands(params.from - 1);
+    }
   }
 
   #came({ id, ok, changes }: Message): void {
-    if (id === undefined || !this.#ids.has(id)) return;
+    if (id === undefined) return;
+    if (this.#readIds.has(id)) this.#readRevision = ok?.revision ?? this.#readRevision;
+    if (!this.#ids.has(id)) return;
     if (ok?.revision !== undefined) this.#stands(ok.revision);
     const first = changes?.[0]?.modRevision;
     // The client would not report it.

@@ -27,6 +27,7 @@ import { lateEnabling, missedEnabling } from "./late-enabling.js";
 import { latestValues } from "./latest/program.js";
 import { multiLocks } from "./multi-locks.js";
 import { oneLease } from "./one-lease.js";
+import { ownWrites } from "./own-writes.js";
 import { partitionWorkers } from "./partition-workers.js";
 import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
@@ -150,7 +151,10 @@ const HEAVY: Readonly<Record<SlowPart, readonly Part[]>> = {
 const SIZED: readonly Part[] = [["editor", editors]];
 
 /** These cause faults of their own, so they run only if they are named. */
-const NAMED_ONLY: readonly Part[] = [["cutter", missedEnabling]];
+const NAMED_ONLY: readonly Part[] = [
+  ["own-writes", ownWrites],
+  ["cutter", missedEnabling],
+];
 
 // Each kind is drawn from a random stream of its own, so that other draws are unchanged.
 

@@ -67,6 +67,15 @@ export const CLIENT: readonly Bug[] = [
     },
   },
   {
+    name: "a write overtakes the start of an earlier watch",
+    file: "clients/typescript/dist/core/request/dispatcher.js",
+    find: "this.startingStreams.holdsBack(call)",
+    replace: "false",
+    withinSeeds: 4,
+    why: "the watch misses the client's own later write",
+    overrides: { workloads: Array(4).fill("own-writes") },
+  },
+  {
     name: "a write of unknown outcome is reported as not applied",
     file: "clients/typescript/dist/core/request/dispatcher.js",
     find: 'if (call.state === "inFlight")\n                call.isOutcomeUnknown = true;',

@@ -14,6 +14,7 @@ const NAMES = [
   "a new leader gives leases less than their TTL",
   "a retry has a new request id",
   "a watch from now begins late",
+  "a write overtakes the start of an earlier watch",
   "the client ignores that its machine was suspended",
   "acknowledgements are accepted with any token",
   "a run that a worker has claimed stays claimable",
