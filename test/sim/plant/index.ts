@@ -13,6 +13,7 @@ import { DIAGNOSIS_BUGS } from "./diagnosis.js";
 import { JOB_OUTPUT_BUGS } from "./job-output.js";
 import { JOB_REPORT_BUGS } from "./job-reports.js";
 import { JOB_BUGS } from "./jobs.js";
+import { KEY_BUGS } from "./keys.js";
 import { LATEST_BUGS } from "./latest.js";
 import { LOCKS } from "./locks.js";
 import { MEMBERSHIP } from "./membership.js";
@@ -45,6 +46,7 @@ export const BUGS: readonly Bug[] = [
   ...REPLICA,
   ...STATE,
   ...STATE_SIZE_BUGS,
+  ...KEY_BUGS,
   ...LOCKS,
   ...QUEUES,
   ...RETRY_TURN_BUGS,
