@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// An instance is a key on a lease of its own, which the client restores whenever it disappears. Only
-// the first write takes the key from another process, so two live instances never alternate.
+// An instance is a key on a lease of its own, which the client restores whenever it disappears.
+// Only the first write takes the key from another process, so two live instances never alternate.
 type instance struct {
 	c       *Client
 	id, key string
@@ -140,9 +140,9 @@ func (in *instance) rewrite(ctx context.Context, value []byte) (err error) {
 	return err
 }
 
-// writeIfOwned writes the key if it is absent or belongs to no other process. A repair keeps a value
-// that an operator has edited, unless the key is on an earlier lease, whose value may come from a
-// backup.
+// writeIfOwned writes the key if it is absent or belongs to no other process. A repair keeps a
+// value that an operator has edited, unless the key is on an earlier lease, whose value may come
+// from a backup.
 func (in *instance) writeIfOwned(ctx context.Context, value []byte) error {
 	c := in.c
 	l, err := in.obtainLease(ctx)

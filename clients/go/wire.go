@@ -118,12 +118,18 @@ func decode(op string, result json.RawMessage, into any) *Error {
 	return nil
 }
 
+// conditionFields must not be nil, because omitting them would make a write unconditional.
+var conditionFields = []string{"prevExist", "prevRevision", "prevValue", "heldBy", "compare"}
+
 // appendFields appends f as a JSON object. It omits nil values. Unlike encoding/json, it preserves
 // byte strings that are not valid UTF-8.
 func appendFields(buf []byte, f fields) ([]byte, error) {
 	buf = append(buf, '{')
 	for name, value := range f {
 		if value == nil {
+			if slices.Contains(conditionFields, name) {
+				return nil, fmt.Errorf("%s is nil; give the condition a value, or omit it", name)
+			}
 			continue
 		}
 		if buf[len(buf)-1] != '{' {

@@ -154,11 +154,14 @@ const ACTIONS = {
   async release({ of, ...how }) {
     return (await results.get(of).release(limits(how))).heldToTheEnd;
   },
-  async put({ client, key, value, length = 0, of, ...how }) {
+  async put({ client, key, value, length = 0, of, keepLease, emptyCondition, ...how }) {
+    const condition = emptyCondition ? { ifRevision: undefined } : {};
     const guard = of === undefined ? {} : { heldBy: results.get(of) };
-    await clients
-      .get(client)
-      .kv.put(key, value ?? "x".repeat(length), { ...limits(how), ...guard });
+    const options = { ...limits(how), ...guard, ...condition, keepLease };
+    await clients.get(client).kv.put(key, value ?? "x".repeat(length), options);
+  },
+  async get({ client, key, revision }) {
+    return (await clients.get(client).kv.get(key, { revision })).value;
   },
   async delete({ client, key, of }) {
     await clients.get(client).kv.delete(key, of === undefined ? {} : { heldBy: results.get(of) });
