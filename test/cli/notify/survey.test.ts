@@ -1,6 +1,7 @@
 /** What a notifier reads from a node that stores notes without masking them. */
 import type { Client } from "holdfast-client";
 import { expect, test } from "vitest";
+import { keepingMarks } from "../../../clients/typescript/core/protocol/marks.js";
 import { newProgress } from "../../../src/cli/notify/progress.js";
 import { survey } from "../../../src/cli/notify/survey.js";
 
@@ -18,6 +19,24 @@ test("a notifier masks the secrets that an older node has stored", async () => {
   const { findings, jobs } = await survey(surveyor, { ...newProgress(), counts: {} });
   const passwords = JSON.stringify([findings, ...jobs]).match(/(?<=ana:)[^@]+/g);
   expect(passwords).toEqual(["***", "***", "***", "***"]);
+});
+
+test("a notifier reads the failure of a job whose long name has a byte order mark", async () => {
+  const job = `\ufeff${"j".repeat(70)}`;
+  const results: Record<string, unknown> = {
+    "job.list": { jobs: [{ job, totals: { failed: 1, abandoned: 0 } }] },
+    "diagnosis.list": { findings: [], total: 0 },
+    "job.runs": {
+      runs: [{ slot: 0, attempts: [{ state: "failed", note: "boom", endedAtMs: 1 }] }],
+    },
+  };
+  const call = async (op: string, params: Record<string, unknown>) => {
+    keepingMarks(op, params, false);
+    return results[op];
+  };
+  const surveyor = { client: { call } as unknown as Client, only: [""], calls: {} };
+  const { jobs } = await survey(surveyor, { ...newProgress(), counts: {} });
+  expect(JSON.stringify(jobs.get(job))).toContain("boom");
 });
 
 test.each([
