@@ -8,7 +8,7 @@ const REJECTED = {
   message: expect.stringContaining("barrier gate is already closed by another session"),
 };
 
-test("a second session cannot close a closed barrier, and does not open it by closing", async () => {
+test("a second session cannot close a closed barrier, or open it by exiting", async () => {
   const t = await begin({ nodes: 1 });
   const [a, b] = [t.connect(), t.connect()];
   await barrier(a, "gate").close({ session: a });

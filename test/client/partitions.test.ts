@@ -83,7 +83,7 @@ test("a worker that fails has released the partitions whose functions have retur
   t.resume(hf);
 });
 
-test("a function that returns within its margin is not stuck, even without a grace period", async () => {
+test("even without a grace period, a function gets its margin to return", async () => {
   const t = await begin({ nodes: 1 });
   const stop = new AbortController();
   let finish = (): void => {};

@@ -1,9 +1,10 @@
 /**
  * A workload: the client's partition workers share one set, and are stopped and replaced at random.
  *
- * Exclusion: a function's grant is held until the function returns or is told of a loss, even if the
- * function is stuck, and a worker never runs two functions for one partition. Balance: in the
- * liveness phase, the shares become even, and every partition runs on the worker to which it is assigned.
+ * Exclusion: a function's grant is held until the function returns or is told of a loss, even if
+ * the function is stuck, and a worker never runs two functions for one partition. Balance: in the
+ * liveness phase, the shares become even, and every partition runs on the worker to which it is
+ * assigned.
  */
 import { type Partition, StuckError } from "../../clients/typescript/core/index.js";
 import { inspectPartitions } from "../../src/state/index.js";

@@ -127,7 +127,7 @@ export interface Coordination {
    * default session opens a new session with its next call.
    */
   readonly signal: AbortSignal;
-  /** A random ID of the session. Unlike a lease's ID, it stays the same if the lease is replaced. */
+  /** A random ID of the session, which stays the same if the session's lease is replaced. */
   readonly sessionId: string;
   /**
    * How much longer the session is guaranteed to be valid, measured by this process's clock. The

@@ -99,8 +99,8 @@ export abstract class Locker extends EventEmitter {
    *
    * If the routine throws, the signal fires with a `FunctionFailed` before the release, and the
    * exception is rethrown whether or not the release succeeds. Otherwise the call returns the
-   * routine's result, or rejects with the `ExecutionError` if the lock was lost. A failed release is
-   * reported by the "error" event. If the lock cannot be acquired, the call fails with the same
+   * routine's result, or rejects with the `ExecutionError` if the lock was lost. A failed release
+   * is reported by the "error" event. If the lock cannot be acquired, the call fails with the same
    * errors as `acquire`.
    */
   using<T>(resources: readonly string[], duration: number, routine: Routine<T>): Promise<T>;
