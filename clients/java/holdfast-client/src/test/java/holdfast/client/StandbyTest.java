@@ -39,7 +39,7 @@ class StandbyTest extends ClientFixture {
 
     private void respond(HttpExchange exchange) throws IOException {
       try (exchange) {
-        if (rejectsWith != null) {
+        if (rejectsWith != null && exchange.getRequestMethod().equals("POST")) {
           Map<String, Object> error =
               Map.of(
                   "code", "UNAVAILABLE",
