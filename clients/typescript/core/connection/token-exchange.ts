@@ -34,7 +34,7 @@ export class TokenExchange {
 
   /**
    * Called when a node rejects the token. Returns true if a new token may still arrive, in which
-   * case the rejected request is retried. A stream has no timeout, so it waits for any length of time.
+   * case the rejected request is retried. A stream has no timeout, so it keeps waiting.
    */
   mayGetNewToken(reason: string, isStream: boolean): boolean {
     // If no token was ever accepted, the token is simply wrong, so fail immediately.
