@@ -59,9 +59,9 @@ async function answersAt(origin: string, signal: AbortSignal): Promise<Answer[]>
 }
 
 /**
- * Groups the nodes by cluster. Two processes that claim to be the same member count as two clusters,
- * because a copied data directory keeps its IDs, and IDs from before log format 13 derive from the
- * settings.
+ * Groups the nodes by cluster. Two processes that claim to be the same member count as two
+ * clusters, because a copied data directory keeps its IDs, and IDs from before log format 13 derive
+ * from the settings.
  */
 function byCluster(answers: readonly Answer[]): Map<string, string[]> {
   const instances = new Map<string, string[]>();
@@ -98,8 +98,8 @@ export async function differentClusters(endpoints: string): Promise<string | nul
 }
 
 /**
- * Compares the clusters while `act` runs, and prints the warning last, even if `act` fails. `differ`
- * resolves to true if there will be a warning.
+ * Compares the clusters while `act` runs, and prints the warning last, even if `act` fails.
+ * `differ` resolves to true if there will be a warning.
  */
 export async function comparingClusters(
   { endpoints = "" }: CommonOptions,

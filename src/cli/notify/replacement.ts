@@ -1,7 +1,7 @@
 /**
- * Detects that the cluster has lost its data. The cluster ID cannot show this, because every restore
- * changes it, and a cluster on a log format before 13 derives the same ID again from its flags. The
- * notifiers keep a marker instead.
+ * Detects that the cluster has lost its data. The cluster ID cannot show this, because every
+ * restore changes it, and a cluster on a log format before 13 derives the same ID again from its
+ * flags. The notifiers keep a marker instead.
  */
 import type { CallOptions } from "holdfast-client";
 import type { Clock } from "./delivery.js";

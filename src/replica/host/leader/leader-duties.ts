@@ -208,8 +208,8 @@ export class LeaderDuties {
   }
 
   /**
-   * Appends the first entries of a new or restored cluster. Requests wait for those entries, so this
-   * also runs between ticks.
+   * Appends the first entries of a new or restored cluster. Requests wait for those entries, so
+   * this also runs between ticks.
    */
   establish(): void {
     const term = this.#servingTerm;

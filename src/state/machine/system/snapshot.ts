@@ -1,6 +1,6 @@
 /**
- * Stores the cluster's ID, the effects of a restore, the skipped commands and the postponed work in a
- * snapshot.
+ * Stores the cluster's ID, the effects of a restore, the skipped commands and the postponed work in
+ * a snapshot.
  */
 
 import { count, type Field, list, struct, yesOrNo } from "../../kernel/command/field.js";
