@@ -53,6 +53,9 @@ func TestInstanceRestoresTheValueOfAnUpdateWithAnUnknownOutcome(t *testing.T) {
 		wantError(n.t, me.Update(n.ctx, 2), ErrOutcomeUnknown)
 		n.report(50, fields{"kind": "delete", "key": "api/a"})
 		wantEqual(n.t, "the number of writes", n.count("kv.txn"), 2)
+		r := n.last("kv.txn") // Its condition is false, because the key is absent.
+		r.send(fields{"id": r.ID, "ok": fields{"succeeded": false, "revision": 50}})
+		pass(0)
 		wantEqual(n.t, "the value", n.acceptTxn(51)["value"], "2")
 	})
 }
