@@ -129,6 +129,19 @@ describe("leases", () => {
     expect(await hf.kv.get("api/web1")).toBeNull();
   });
 
+  test("are reported when a compare-and-swap removes them", async () => {
+    const edit = async (key: string, ...flags: string[]) =>
+      (await run("put", key, "edited", "--if-exists", ...flags)).err;
+    await hf.kv.put("expiring", "1", { ttlMs: 60_000 });
+    expect(await edit("expiring", "--keep-lease")).toBe("");
+    expect(await edit("expiring", "--ttl", "1m")).toBe("");
+    expect(await edit("expiring")).toContain("expiring no longer expires");
+    expect(await edit("expiring")).toBe("");
+    const held = await hf.lock("edited").acquire();
+    expect(await edit(held.key)).toBe("");
+    await held.release();
+  });
+
   test("are accepted as etcdctl prints them", async () => {
     const { lease } = await hf.leases.grant({ ttlMs: 60_000 });
     const padded = lease.padStart(16, "0");

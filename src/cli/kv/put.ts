@@ -38,14 +38,26 @@ export function put() {
     if (typeof written === "number") return written;
     if (text !== undefined) hintAtFile(key, text);
     const kept = options.keepLease ? { keepLease: true } : {};
+    // Only a condition already requires the permission to read the previous record.
+    const isEdit = guard.prevExist === true || guard.prevRevision !== undefined;
+    const mayRemoveExpiry = isEdit && !(options.keepLease || options.ttl || options.lease);
     return withContext(options, async ({ client, json, print, printJson }) => {
-      const { revision, created, lease } = await client
-        .call("kv.put", { key, ...written, ...kept, ...guard })
+      const { revision, created, lease, prev } = await client
+        .call("kv.put", {
+          key,
+          ...written,
+          ...kept,
+          ...guard,
+          ...(mayRemoveExpiry && { prev: true }),
+        })
         .catch(error => {
           throw explainFailedCondition(error, key);
         });
       if (json) printJson({ key, revision, created, ...(lease === undefined ? {} : { lease }) });
       else print(`${created ? "created" : "updated"} at revision ${revision}`);
+      // The key of a lock request keeps its lease. A failed read must not fail the finished write.
+      if (prev?.lease !== undefined && !(await client.kv.get(key).catch(() => null))?.lease)
+        say(`${printable(key)} no longer expires; to keep a key's expiry, pass --keep-lease`);
       return EXIT.done;
     });
   });
