@@ -19,10 +19,11 @@ export class World extends Cluster {
   /** The client that inspects the lock. */
   observer = this.client();
 
-  constructor(prepare: (s: Cluster) => void = () => {}) {
-    super(3);
+  /** Unless the cluster is restored, `prepare` runs before the leader has chosen the format. */
+  constructor(prepare?: (s: Cluster) => void) {
+    super(3, {}, {}, undefined, { areMembersAlike: IS_RESTORED || prepare === undefined });
     if (IS_RESTORED) this.#restore();
-    prepare(this);
+    prepare?.(this);
     this.loop.advance(1_000);
     for (const lease of [OTHER, OWN])
       this.result(this.client().call("lease.grant", { lease, ttlMs: 600_000 }));
