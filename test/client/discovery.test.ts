@@ -194,7 +194,9 @@ describe("a client that discovers members", () => {
 
 describe("the address book", () => {
   const voters = (...hosts: string[]) =>
-    hosts.flatMap(host => parseAddress(host) ?? []).map(address => ({ address, isVoter: true }));
+    hosts
+      .flatMap(host => parseAddress(host) ?? [])
+      .map(address => ({ address, isVoter: true, id: address.url }));
   const bookOf = (endpoints: string, random = 0) => {
     const platform = { ...new Cluster().platform, below: (bound: number) => random % bound };
     return new AddressBook(platform, webSocketUrls(endpoints));

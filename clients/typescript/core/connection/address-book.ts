@@ -12,6 +12,7 @@ const OTHER_CLUSTER_AFTER_MS = 30_000;
 export interface MemberAddress {
   readonly address: Address;
   readonly isVoter: boolean;
+  readonly id: string;
 }
 
 export class AddressBook {
@@ -28,6 +29,7 @@ export class AddressBook {
    */
   #isDirect = false;
   #clusterId: string | null = null;
+  #memberIds: readonly string[] = [];
   #downSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(platform: Platform, configured: readonly string[]) {
@@ -51,6 +53,7 @@ export class AddressBook {
       members.filter(one => one.isVoter === isVoter).map(one => this.#indexOf(one.address));
     const wasMember = this.#isMember(via);
     this.#clusterId = clusterId;
+    this.#memberIds = members.map(({ id }) => id);
     this.#voters = indexes(true);
     this.#learners = indexes(false);
     this.#isDirect = wasMember || this.#isMember(via) || via >= this.#configured.length;
@@ -77,10 +80,12 @@ export class AddressBook {
 
   /**
    * Returns why the client must not use the node at index `at`, or null if it may. The address of a
-   * former member can be reused by another cluster, whose locks would exclude nobody.
+   * former member can be reused by another cluster, whose locks would exclude nobody. A known
+   * member with a new cluster ID has taken over, and continues the cluster.
    */
-  objectionTo(at: number, clusterId: string): string | null {
+  objectionTo(at: number, clusterId: string, nodeId: string): string | null {
     if (this.#clusterId === null || clusterId === this.#clusterId) return null;
+    if (this.#memberIds.includes(nodeId)) return null;
     const isGone = this.#platform.monotonicMs() - this.#downSinceMs >= OTHER_CLUSTER_AFTER_MS;
     if (isGone && this.#configured.includes(at)) return null;
     return `the node belongs to cluster ${clusterId}, not to ${this.#clusterId}`;

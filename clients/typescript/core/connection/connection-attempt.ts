@@ -38,7 +38,7 @@ export interface HelloFields {
   renewal(): Renewal | null;
   readonly token?: string | (() => Promise<string>);
   /** Returns why the client must not use a node of this cluster, or null if it may. */
-  readonly objectionTo?: (clusterId: string) => string | null;
+  readonly objectionTo?: (clusterId: string, nodeId: string) => string | null;
 }
 
 export interface AttemptOwner {
@@ -287,7 +287,7 @@ export class ConnectionAttempt {
     }
     // Each field is validated where it is used.
     const welcome = fieldsOf(body, "a welcome") as unknown as Welcome;
-    const objection = this.#hello.objectionTo?.(String(welcome.clusterId)) ?? null;
+    const objection = this.#hello.objectionTo?.(String(welcome.clusterId), welcome.nodeId) ?? null;
     this.roundTripMs = this.#platform.monotonicMs() - this.#helloSentAtMs;
     if (this.#unconfirmed.length > 0 && !this.target.known.isLastCluster(welcome.clusterId))
       this.#failUnconfirmed("the node belongs to another cluster");

@@ -98,10 +98,10 @@ export class Dialler {
   attempt(at: number, owner: AttemptOwner, clusterId?: string): ConnectionAttempt {
     const { urls, book, client, token, hasPassword = false } = this.#options;
     const isMove = clusterId !== undefined;
-    const objectionTo = (id: string): string | null =>
+    const objectionTo = (id: string, nodeId: string): string | null =>
       isMove && id !== clusterId
         ? "the node belongs to another cluster"
-        : (book?.objectionTo(at, id) ?? null);
+        : (book?.objectionTo(at, id, nodeId) ?? null);
     const hello = {
       client,
       leases: () => this.#owner.leases().slice(0, LIMITS.leasesPerMessage),

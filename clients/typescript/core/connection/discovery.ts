@@ -105,9 +105,9 @@ export class Discovery {
     const rules = { ...this.#rules, tls: this.#platform.tlsFacts?.() ?? NO_TLS };
     const usable: MemberAddress[] = [];
     const skipped: string[] = [];
-    for (const { text, name, isVoter } of advertisedBy(members).slice(0, MAX_ADDRESSES)) {
+    for (const { text, id, name, isVoter } of advertisedBy(members).slice(0, MAX_ADDRESSES)) {
       const address = judgeAddress(text, urls[at] ?? "", rules);
-      if (typeof address !== "string") usable.push({ address, isVoter });
+      if (typeof address !== "string") usable.push({ address, isVoter, id });
       else
         skipped.push(`skipped the address ${JSON.stringify(text)} of member ${name}: ${address}`);
     }
@@ -126,9 +126,10 @@ export class Discovery {
 
 /** A member that has never started advertises no URLs. */
 const advertisedBy = (members: readonly unknown[]) =>
-  members.filter(isFields).flatMap(({ name, role, clientUrls }) =>
+  members.filter(isFields).flatMap(({ id, name, role, clientUrls }) =>
     (Array.isArray(clientUrls) ? clientUrls : []).map(url => ({
       text: String(url),
+      id: String(id),
       name: String(name),
       isVoter: role === "voter",
     })),

@@ -25,6 +25,7 @@ class Members(NamedTuple):
     learners: Sequence[Address]
     #: The URL of the node that reported the members.
     via: str
+    ids: Sequence[object] = ()
 
 
 class AddressBook:
@@ -41,6 +42,7 @@ class AddressBook:
         #: dialled last.
         self._is_direct = False
         self._cluster: str | None = None
+        self._member_ids: Sequence[object] = ()
         self._down_since = platform.now()
 
     def learn(self, members: Members) -> None:
@@ -48,7 +50,7 @@ class AddressBook:
         before = self._configured if self._cluster is None else self._voters
         via = self._index_of(members.via)
         was_member = self._is_member(via)
-        self._cluster = members.cluster
+        self._cluster, self._member_ids = members.cluster, members.ids
         self._voters = [self._index_of(address.url) for address in members.voters]
         self._learners = [self._index_of(address.url) for address in members.learners]
         self._is_direct = was_member or self._is_member(via) or via not in self._configured
@@ -76,13 +78,13 @@ class AddressBook:
             first.append(left)
         return list(dict.fromkeys([*first, *last]))
 
-    def objection_to(self, at: int, cluster: object) -> str | None:
+    def objection_to(self, at: int, cluster: object, node: object) -> str | None:
         """Returns why the client must not use the node at index `at`, or None if it may.
 
         The address of a former member can be reused by another cluster, whose locks would exclude
-        nobody.
+        nobody. A known member with a new cluster ID has taken over, and continues the cluster.
         """
-        if self._cluster in (None, cluster):
+        if self._cluster in (None, cluster) or node in self._member_ids:
             return None
         is_gone = self._platform.now() - self._down_since >= OTHER_CLUSTER_AFTER_MS
         if is_gone and at in self._configured:

@@ -233,7 +233,9 @@ class Attempt:
             self.fail("the node belongs to another cluster")
         elif self._is_unconfirmed and welcome.get("clusterId") != self._link.cluster:
             self._fail_unconfirmed("the node belongs to another cluster")
-        elif book and (objection := book.objection_to(self.at, welcome.get("clusterId"))):
+        elif book and (
+            objection := book.objection_to(self.at, welcome.get("clusterId"), welcome.get("nodeId"))
+        ):
             self.fail(objection)
         else:
             self.welcome = welcome

@@ -134,7 +134,8 @@ class Discovery:
                 skipped.append(f"skipped the address {whose}: {verdict}")
             else:
                 (voters if member.get("role") == "voter" else learners).append(verdict)
-        self._memory.members = Members(cluster, voters, learners, via)
+        ids = [str(member.get("id")) for member, _ in advertised]
+        self._memory.members = Members(cluster, voters, learners, via, ids)
         self._book.learn(self._memory.members)
         self._report(skipped)
         if self._book.home != home:
