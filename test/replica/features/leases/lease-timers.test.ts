@@ -1,8 +1,7 @@
 import { describe, expect, it, vi } from "vitest";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
-import { StateMachine } from "../../../../src/state/index.js";
+import { SINCE, StateMachine } from "../../../../src/state/index.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
-import { SINCE } from "../../../../src/state/index.js";
 import { MixedCluster } from "../../mixed-cluster.js";
 
 const TTL = 1_000;
