@@ -32,14 +32,18 @@ const withoutErrorTexts = {
       : null,
 };
 
+const inCore = (/** @type {string} */ name) => `/clients/typescript/core/${name}.ts`;
+
 /** The parts of the client that `PageClient` and `Credentials` in src/ui/connection.ts exclude. */
 const UNUSED = [
   "cluster/cluster",
   "cluster/leases",
   "connection/discovery",
+  "connection/move",
   "hook/hook",
   "job/job-control",
   "job/schedule",
+  "job/worker-sessions",
   "kv/kv",
   "kv/registry",
   "lock/acquire",
@@ -54,7 +58,8 @@ const UNUSED = [
   "request/wait-reserve",
   "session/lease",
   "session/lease-request",
-].map(name => `/clients/typescript/core/${name}.ts`);
+  "session/shared-session",
+].map(inCore);
 
 /**
  * Empties those classes, because a bundler keeps whatever any method of the client refers to.
@@ -69,26 +74,30 @@ const withoutUnusedClasses = {
       : null,
 };
 
+/** The web UI has no leases, and its client has a single endpoint. */
+const IDLE = ["connection/placement", "request/one-cluster", "session/keepalive"].map(inCore);
+
 /**
- * Empties the private methods of `LeaseKeepAlive`, which all work on leases. The web UI has no
- * leases, but the client calls the public methods anyway.
+ * Empties the private methods of those classes. The client still calls their public methods.
  * @type {import("vite").Plugin}
  */
-const withoutRenewals = {
-  name: "without-renewals",
+const withoutIdleWork = {
+  name: "without-idle-work",
   enforce: "pre",
   transform: (code, id) =>
-    id.endsWith("/core/session/keepalive.ts")
+    IDLE.some(path => id.endsWith(path))
       ? code.replace(/^( {2}#\w+)\(.*?^ {2}\}$/gms, "$1() {}")
       : null,
 };
 
-/** The web UI neither pushes nor claims items, has no leases, and does not turn discovery on. */
-const STUBS = [
-  { path: "/core/queue/json-codec.ts", name: "jsonCodec" },
-  { path: "/core/connection/address-rules.ts", name: "parseDiscover" },
-  { path: "/core/session/close-leases.ts", name: "closeLeases" },
-];
+/** The functions that only the excluded parts of the client call. */
+const STUBS = new Map([
+  [inCore("connection/address-rules"), ["parseDiscover"]],
+  [inCore("lock/lock"), ["runWithLock"]],
+  [inCore("queue/json-codec"), ["jsonCodec"]],
+  [inCore("queue/queue-tenants"), ["configureTenants", "limitTenant", "listTenants"]],
+  [inCore("session/close-leases"), ["closeLeases"]],
+]);
 
 /**
  * Makes those functions return null.
@@ -98,13 +107,13 @@ const withStubs = {
   name: "with-stubs",
   enforce: "pre",
   transform: (code, id) => {
-    const name = STUBS.find(({ path }) => id.endsWith(path))?.name;
-    if (name === undefined) return null;
+    const [, names] = [...STUBS].find(([path]) => id.endsWith(path)) ?? [];
+    if (names === undefined) return null;
     const rest = code.replace(
-      new RegExp(`export (async function|function|const) ${name}\\b`),
-      "$1 unused",
+      new RegExp(`export (async function|function|const) (${names.join("|")})\\b`, "g"),
+      "$1 $2Unused",
     );
-    return `${rest}\nexport const ${name} = () => null;`;
+    return [rest, ...names.map(name => `export const ${name} = () => null;`)].join("\n");
   },
 };
 
@@ -119,7 +128,7 @@ export async function makePage(root) {
     root,
     configFile: false,
     logLevel: "warn",
-    plugins: [withoutErrorTexts, withoutUnusedClasses, withoutRenewals, withStubs],
+    plugins: [withoutErrorTexts, withoutUnusedClasses, withoutIdleWork, withStubs],
     resolve: {
       conditions: ["holdfast-source", "module", "browser", "production"],
       alias: [
