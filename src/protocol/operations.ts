@@ -96,6 +96,7 @@ export const BYTE_FIELDS = [
   "names",
   "next",
   "job",
+  "lock",
   "toKey",
   "prevValue",
   "ignored",
