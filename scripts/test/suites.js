@@ -464,6 +464,7 @@ export const ON_NODE_20 = [
   ),
   ...tests(
     "client",
+    "separate-clusters",
     "slept-clock",
     "slow-preparation",
     "sockets",

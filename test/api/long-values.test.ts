@@ -27,7 +27,9 @@ test("long text becomes the same parameters in any position", () => {
   for (const bytes of samples([511, 512, 513, 65_535, 65_536])) {
     const value = "#".repeat(bytes.length);
     const binary = Buffer.alloc(600, 1);
-    const items = [{ value, labels: { value } }, value, value];
+    // A long name that begins with a byte order mark is rejected.
+    const isMarked = bytes.toString().startsWith("\ufeff");
+    const items = isMarked ? [{ value }] : [{ value, labels: { value } }, value, value];
     const data = Buffer.from(encodeMsgpack({ value, items, note: value, binary, [value]: 1 }));
     for (let at = data.indexOf(value); at >= 0; at = data.indexOf(value, at)) bytes.copy(data, at);
     const [plain, fast] = [decodeMsgpack, decodeRequests].map(decode => {

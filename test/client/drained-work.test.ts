@@ -25,13 +25,13 @@ test.for(
 
 test.for(
   rowsOf<FunctionKind>({
-    "lock function": "lock.release, rejected RangeError",
-    leader: "election.resign, rejected RangeError",
+    "lock function": "told FunctionFailed, lock.release, rejected RangeError",
+    leader: "told FunctionFailed, election.resign, rejected RangeError",
     partition: "onError RangeError, lock.release, lease.revoke, resolved",
-    item: "onError RangeError, queue.nack, lease.revoke, resolved",
-    run: "onError RangeError, slot.finish failed, lease.revoke, resolved",
+    item: "onError RangeError, told FunctionFailed, queue.nack, lease.revoke, resolved",
+    run: "onError RangeError, told FunctionFailed, slot.finish failed, lease.revoke, resolved",
     // The function may have obeyed the caller's signal, so the run is abandoned.
-    tick: "lock.release, rejected RangeError",
+    tick: "told FunctionFailed, lock.release, rejected RangeError",
   }),
 )("%s: work that throws within the drain time has failed", async ([kind, trace]) => {
   const work = await RunningWork.start(kind);

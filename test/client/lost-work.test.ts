@@ -76,9 +76,9 @@ describe("after the cluster has taken the work away", () => {
 
   test.for(
     rowsOf<"leader" | "run" | "tick">({
-      leader: "election.resign, election.campaign",
-      run: "onError HoldfastError, lock.release",
-      tick: "lock.release, rejected HoldfastError",
+      leader: "told FunctionFailed, election.resign, election.campaign",
+      run: "onError HoldfastError, told FunctionFailed, lock.release",
+      tick: "told FunctionFailed, lock.release, rejected HoldfastError",
     }),
   )("%s: a fenced write that is rejected before the event is no failure", async ([kind, trace]) => {
     const work = await RunningWork.start(kind);

@@ -58,6 +58,8 @@ describe("the environment variables", () => {
     const known = new Set([...environmentNames(), ...ofClients, ...LOOKALIKES, "HOLDFAST_DATADIR"]);
     // The upgrade notes name this variable of an application, with which release 0.8.0 collided.
     known.add("HOLDFAST_WORKERS");
+    // An upgrade step names this removed variable.
+    known.add("HOLDFAST_EXACT_NAMES");
     const unknown = filesLike(/\.md$/).flatMap(({ path, text }) =>
       namesIn(text).flatMap(name => (known.has(name) ? [] : [`${path}: ${name}`])),
     );
