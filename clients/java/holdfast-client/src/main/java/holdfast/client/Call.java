@@ -76,6 +76,9 @@ final class Call implements AutoCloseable {
   /** The header that was valid when the request last got a new ID. */
   private String renumberedWith = "";
 
+  /** The cluster to which the last attempt was sent, or null if it is not known. */
+  private String clusterId;
+
   private String knownLease;
   private boolean concernsItem;
   private boolean mayHaveApplied;
@@ -148,13 +151,15 @@ final class Call implements AutoCloseable {
 
   /** Throws if the request must not go to the node, because the endpoints span several clusters. */
   private void checkEndpoints(Node node, long untilMs) throws InterruptedException {
-    // A holder must always be able to finish, and a retry must learn its outcome.
-    if (isRead || knownLease != null || RELEASES.contains(operation) || mayHaveApplied) {
+    // A holder must always be able to finish.
+    if (isRead || knownLease != null || RELEASES.contains(operation)) {
       return;
     }
     int timeoutsBefore = timeouts;
     try {
-      transport.oneCluster.check(this, node, Math.min(patience(patienceMs), untilMs - Clock.now()));
+      long timeoutMs = Math.min(patience(patienceMs), untilMs - Clock.now());
+      clusterId =
+          transport.oneCluster.check(this, node, mayHaveApplied ? clusterId : null, timeoutMs);
     } catch (HoldfastException e) {
       if (e.isTemporary()) {
         transport.nodes.failed(node, timeouts > timeoutsBefore);

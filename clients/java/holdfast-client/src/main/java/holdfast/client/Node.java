@@ -23,8 +23,8 @@ final class Node {
   volatile String clusterId = "";
 
   /**
-   * The cluster ID that {@link OneCluster} has obtained since the node's last failure, or null. It
-   * is empty if a proxy hides the ID.
+   * The cluster ID that {@link OneCluster} has obtained since the node's last failure and its last
+   * new connection, or null. It is empty if a proxy hides the ID.
    */
   volatile String reportedId;
 
@@ -47,7 +47,14 @@ final class Node {
       }
       next.close();
     }
+    reportedId = null; // Another process may be listening at the address by now.
     return new HttpConnection(endpoint);
+  }
+
+  /** Whether the next request can reuse a connection. */
+  boolean hasIdleConnection() {
+    HttpConnection next = idle.peekFirst();
+    return next != null && next.isOpen() && next.idleMs() < MAX_IDLE_MS;
   }
 
   void giveBack(HttpConnection connection) {

@@ -59,15 +59,21 @@ final class OneCluster {
     this.transport = transport;
   }
 
-  /** Returns if {@code call} may send its write to {@code node}, and otherwise throws. */
-  void check(Call call, Node node, long timeoutMs) throws InterruptedException {
+  /**
+   * Throws unless {@code call} may send its write to {@code node}. Returns the ID of the node's
+   * cluster, or null if the node was not asked.
+   *
+   * @param earlierId the cluster that may have applied an earlier attempt, or null
+   */
+  String check(Call call, Node node, String earlierId, long timeoutMs) throws InterruptedException {
     String reportedId = node.reportedId;
-    if (reportedId != null && (reportedId.isEmpty() || reportedId.equals(checkedId))) {
-      return;
+    // A node that was replaced while the client had no connection to it has failed no request.
+    if (reportedId != null && node.hasIdleConnection() && needsNoSurvey(reportedId, earlierId)) {
+      return reportedId;
     }
     List<Node> others = transport.nodes.all().stream().filter(one -> isBeside(one, node)).toList();
     if (others.isEmpty()) {
-      return;
+      return null;
     }
     HttpResponse response = call.get(node, "/version", timeoutMs);
     Fields version = fieldsOf(response);
@@ -76,15 +82,15 @@ final class OneCluster {
       throw call.temporary(node.toString(), "the node does not report its cluster yet", null);
     }
     node.reportedId = id;
-    if (id.isEmpty() || id.equals(checkedId)) {
-      return;
+    if (needsNoSurvey(id, earlierId)) {
+      return id;
     }
     List<?> linked = version.map().get("linkedUrls") instanceof List<?> urls ? urls : List.of();
     Survey awaited =
         surveyFor(id, others.stream().filter(one -> !isLinked(one, node, linked)).toList());
     String clusters = separateClusters(awaited, node);
     if (clusters == null) {
-      return;
+      return id;
     }
     // After a takeover, the client must leave a node of the lost cluster instead of failing.
     if (call.get(node, "/readyz", timeoutMs).status() != 200) {
@@ -97,6 +103,11 @@ final class OneCluster {
             + "; give all clients the endpoints of only one cluster, or check the nodes'"
             + " --initial-cluster",
         null);
+  }
+
+  /** A retry must learn its outcome, but another cluster would take it for a new write. */
+  private boolean needsNoSurvey(String id, String earlierId) {
+    return id.isEmpty() || id.equals(checkedId) || id.equals(earlierId);
   }
 
   /** A name's addresses of the other family are those of the same hosts, and often unreachable. */

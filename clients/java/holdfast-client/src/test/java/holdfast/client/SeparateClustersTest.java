@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import static holdfast.client.HoldfastException.Outcome.NOT_APPLIED;
+import static holdfast.client.HoldfastException.Outcome.UNKNOWN;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
@@ -18,6 +19,8 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The conformance scenarios about endpoints of separate clusters. */
 class SeparateClustersTest extends ClientFixture {
@@ -119,11 +122,10 @@ class SeparateClustersTest extends ClientFixture {
   }
 
   @Test
-  void theAddressesOfOneNameAreAskedAlthoughTheNodeAdvertisesTheName() throws IOException {
+  void theAddressesOfOneNameAreAskedAlthoughTheNodeAdvertisesTheName() {
     own.linkedUrls = List.of("http://all:" + port);
-    InetAddress[] addresses = {
-      InetAddress.getByName("127.0.0.1"), InetAddress.getByName("127.0.0.2")
-    };
+    InetAddress[] addresses =
+        transport.nodes.all().stream().map(node -> node.address).toArray(InetAddress[]::new);
     connect(host -> addresses, "http://all:" + port);
     assertThat(failedPut()).hasMessageContaining("c2 (http://all:" + port + " (127.0.0.2))");
   }
@@ -176,5 +178,38 @@ class SeparateClustersTest extends ClientFixture {
     transport.nodes.failed(transport.nodes.current(), false);
     moveTo("127.0.0.1");
     failedPut();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void aNodeThatWasReplacedWhileTheClientWasIdleIsAskedAgain(boolean readsFirst) {
+    other.clusterId = "c1";
+    // A status would open a connection at an unknown time.
+    transport.nodes.all().forEach(node -> node.inspectAtMs = Clock.NEVER);
+    put();
+    transport.nodes.all().forEach(node -> node.closeIdle(0));
+    own.clusterId = "c3";
+    if (readsFirst) {
+      transport.call("kv.get", KEY);
+    }
+    failedPut();
+  }
+
+  @Test
+  void aWaitingRequestIsNotResentToASeparateCluster() throws InterruptedException {
+    other.hasLeader = false;
+    try (var call = new Call(transport, "lock.acquire")) {
+      call.send(KEY, 0, Clock.NEVER);
+      other.hasLeader = true;
+      moveTo("127.0.0.2");
+      assertFails("SEPARATE_CLUSTERS", UNKNOWN, () -> call.send(KEY, 0, Clock.NEVER));
+      assertThat(other.count("/v1/lock/acquire")).isZero();
+
+      // The request can still learn its outcome from the cluster that received it.
+      transport.nodes.all().forEach(node -> transport.nodes.failed(node, false));
+      moveTo("127.0.0.1");
+      failedPut();
+      call.send(KEY, 0, Clock.NEVER);
+    }
   }
 }
