@@ -59,6 +59,7 @@ describe("a client that discovers members", () => {
   let members: object[];
   const node = (at: number) => cluster.nodes[at] as FakeNode;
   const member = (at: number, role = "voter") => ({
+    id: `id${at}`,
     name: `n${at}`,
     role,
     clientUrls: [`http://node${at}:2379`],
@@ -174,6 +175,14 @@ describe("a client that discovers members", () => {
     const held = await cluster.outcome(client.lock("a").acquire());
     await stop(0);
     expect([node(1).hellos.length, connectedTo(), held.signal.aborted]).toEqual([1, 2, false]);
+  });
+
+  test("follows a standby that has taken over under a new cluster ID", async () => {
+    members = [member(0), member(1, "learner")];
+    await connect();
+    node(1).welcome = { clusterId: "taken over", nodeId: "id1" };
+    await stop(0);
+    expect(connectedTo()).toBe(1);
   });
 
   test("accepts a restored cluster after 30 s, and only at a configured endpoint", async () => {

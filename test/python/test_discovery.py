@@ -75,6 +75,7 @@ class World(FakePlatform):
         super().__init__()
         self.members, self.down, self.refuse = members, set(down), refuse or (lambda _params: None)
         self.foreign, self.isolated, self.connections, self.listings = "", "", [], 0
+        self.taken_over = ""
         self.memory = memory or Memory()
         self.engine = Engine(self, urls_of("a"), "0" * 16)
         rules = AddressRules(urls_of("a"), [], has_secret, False, lambda: False)
@@ -90,7 +91,11 @@ class World(FakePlatform):
         return self.connections[-1]
 
     def reply(self, host, message):
-        own = {"clusterId": "other" if host in self.foreign else "c", "nodeId": host, "leader": "a"}
+        own = {
+            "clusterId": "other" if host in self.foreign + self.taken_over else "c",
+            "nodeId": "stranger" if host in self.foreign else host,
+            "leader": "a",
+        }
         if "hello" in message:
             return {"welcome": own}
         if message["op"] == "cluster.status":
@@ -99,7 +104,8 @@ class World(FakePlatform):
             if code is not None:
                 return {"id": message["id"], "error": {"code": code, "message": code}}
         members = [
-            {"name": m, "role": "voter", "clientUrls": [f"http://{m}"]} for m in self.members
+            {"id": m, "name": m, "role": "voter", "clientUrls": [f"http://{m}"]}
+            for m in self.members
         ]
         state = "no-quorum" if host in self.isolated else "ready"
         return {"id": message["id"], "ok": {**own, "state": state, "members": members}}
@@ -173,6 +179,13 @@ def test_another_cluster_is_accepted_only_after_30_s_and_at_a_configured_endpoin
     world.down.remove("a")
     world.pass_time(5000)
     assert world.connected_to == "a"
+
+
+def test_a_client_follows_a_member_that_has_taken_over_under_a_new_cluster_id():
+    world = World("ab")
+    world.taken_over = "b"
+    world.stop_node()
+    assert world.connected_to == "b"
 
 
 def test_a_forked_process_starts_with_the_members_that_its_parent_knew():

@@ -81,6 +81,8 @@
     - { others: c2 }
     - { call: write, do: put, key: a, value: "1" }
     - { request: check, op: auth.whoami }
+    - { answer: check, error: NO_QUORUM }
+    - { request: again, op: auth.whoami }
     - { untold: kv.put }
     - { leaderless: true }
     - { request: put, op: kv.put }
@@ -128,3 +130,20 @@
     - { result: read }
     - { call: second, do: put, key: a, value: "2" }
     - { result: second, error: SEPARATE_CLUSTERS }
+
+- name: a waiting request gets no lease from a separate cluster
+  why: the first cluster may have granted the lock to another client
+  nodes: 2
+  unlinked: true
+  hold: [lock.acquire, auth.whoami]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { others: c2 }
+    - { cluster: c3 }
+    - { cut: true }
+    # A client either resends the request, or needs a new lease at once and checks its endpoints.
+    - { request: next, op: [lock.acquire, auth.whoami] }
+    - { answer: next, error: NO_SUCH_LEASE }
+    - { serve: auth.whoami }
+    - { result: lock, error: SEPARATE_CLUSTERS }
