@@ -264,11 +264,19 @@ func (c *Client) start(k *call, timeout time.Duration) {
 	case c.calls.waiting > maxWaiting:
 		c.finish(k, nil, &Error{Op: k.op, Code: "TOO_MANY_REQUESTS", Message: fmt.Sprintf(
 			"a client can have %d waiting requests; use an additional client", maxWaiting)})
-	case c.calls.stalled && k.isWrite() && !k.is(urgent):
-		k.state, k.retryAt = parked, now+maxRetryBackoff
-		c.wakeBy(min(k.retryAt, k.deadline))
 	default:
 		c.wakeBy(k.deadline)
+		c.sendInOrder(k)
+	}
+}
+
+// sendInOrder sends k, unless k is a write that must wait for the retry of an earlier write.
+func (c *Client) sendInOrder(k *call) {
+	t := &c.calls
+	if t.stalled && k.isWrite() && !k.is(urgent) && (t.probe == nil || t.probe.id < k.id) {
+		k.state, k.retryAt = parked, c.clock.now()+maxRetryBackoff
+		c.wakeBy(k.retryAt)
+	} else {
 		c.send(k)
 	}
 }

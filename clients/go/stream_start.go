@@ -108,7 +108,7 @@ func (c *Client) releaseWrites(start *streamStart) {
 	})
 	for _, k := range free {
 		if k.state == unsent {
-			c.send(k)
+			c.sendInOrder(k)
 		}
 	}
 }

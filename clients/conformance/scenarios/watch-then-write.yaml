@@ -55,6 +55,39 @@
     - { answer: second, ok: { revision: 10 } }
     - { request: put, op: kv.put, params: { key: a1 } }
 
+- name: after an outage, a write that waited for a watch follows an earlier write
+  why: a watch can start as soon as a new leader is elected, before the earlier write is applied
+  hold: [watch.start, kv.put]
+  steps:
+    - { call: early, do: put, key: b1, value: v }
+    - { request: sent, op: kv.put }
+    - { call: watch, do: watch, prefix: a }
+    - { request: start, op: watch.start }
+    - { call: write, do: put, key: a1, value: v }
+    - { untold: kv.put }
+    - { answer: sent, error: NO_QUORUM }
+    - { request: resent, op: kv.put, again: sent }
+    - { answer: start, ok: { revision: 10 } }
+    - { untold: kv.put }
+    - { answer: resent }
+    - { request: put, op: kv.put, params: { key: a1 } }
+
+- name: after an outage, the oldest write is sent once an earlier watch has its revision
+  why: the write would otherwise wait for its own response
+  hold: [watch.start, kv.put]
+  steps:
+    - { call: early, do: put, key: b1, value: v, timeoutMs: 1000 }
+    - { request: sent, op: kv.put }
+    - { call: watch, do: watch, prefix: a }
+    - { request: start, op: watch.start }
+    - { answer: sent, error: NO_QUORUM }
+    - { request: resent, op: kv.put, again: sent }
+    - { call: write, do: put, key: a1, value: v }
+    - { result: early, outcome: unknown }
+    - { untold: kv.put }
+    - { answer: start, ok: { revision: 10 } }
+    - { request: put, op: kv.put, params: { key: a1 } }
+
 - name: a write that times out behind a watch was not applied
   why: the caller can safely retry a write that was never sent
   hold: [watch.start, kv.put]
@@ -92,6 +125,21 @@
     - { answer: first, error: OVERLOADED }
     - { request: put, op: kv.put }
     - { request: second, op: watch.start, atLeast: { from: 2 } }
+
+- name: a late read of the revision is ignored while the retry of a watch is unanswered
+  why: the retry has no starting revision, so the node could start it after the write
+  hold: [watch.start, kv.put, kv.range]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { call: write, do: put, key: a1, value: v }
+    - { answer: first, error: OVERLOADED }
+    - { request: read, op: kv.range }
+    - { request: second, op: watch.start, absent: [from] }
+    - { answer: read, ok: { records: [], revision: 10 } }
+    - { untold: kv.put }
+    - { answer: second, ok: { revision: 12 } }
+    - { request: put, op: kv.put }
 
 - name: a watch fails if a write waits for it and the node also rejects the read of the revision
   why: a node that is short of memory may need the client's releases before it accepts a read

@@ -33,7 +33,7 @@ export class Dispatcher {
     this.link = link;
     this.deadlines = new DeadlineTimer(platform, onTimer);
     this.startingStreams = new StartingStreams(platform, this.deadlines, call =>
-      this.#transmit(call),
+      this.outage.isTestedBy(call) ? this.#transmit(call) : this.enqueue(call),
     );
     this.outbox = new Outbox(platform, link, {
       lowestId: () => this.calls.lowestId,

@@ -91,6 +91,11 @@ export class Outage {
     return true;
   }
 
+  /** Whether `call` is the trial request or precedes it, and so must not wait for its response. */
+  isTestedBy(call: Call): boolean {
+    return this.#trial !== null && call.id <= this.#trial.id;
+  }
+
   /**
    * Handles the rejection of `call`. Returns when to check again, or null if the rejection affects
    * only this call.

@@ -85,7 +85,7 @@ class Requests:
         self.earlier_leases = EarlierLeases(
             lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
         )
-        self.starting_streams = StartingStreams(self._put)
+        self.starting_streams = StartingStreams(self._resume)
         self._one_cluster = OneCluster(
             platform, link, lambda check: self.run(check, FOREVER), self._outbox.add, self._refused
         )
@@ -308,6 +308,13 @@ class Requests:
             self._deadlines.add(call.retry_at)
         else:
             self._dispatch(call)
+
+    def _resume(self, call: Call) -> None:
+        """Sends a write that has waited for a stream, but not ahead of an earlier write's retry."""
+        if self._ahead is not None and call.id <= self._ahead.id:
+            self._put(call)
+        else:
+            self._enqueue(call)
 
     def _dispatch(self, call: Call) -> None:
         if self._link.is_open:
