@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"reflect"
 	"strings"
 )
 
@@ -38,6 +39,14 @@ type holdParameter struct {
 }
 
 func (h *hold) asParameter() holdParameter { return holdParameter{h.guard(), h.lease} }
+
+// parameterOf returns a parameter that cannot be encoded if h is nil or a nil pointer.
+func parameterOf(h Holder) holdParameter {
+	if v := reflect.ValueOf(h); h == nil || v.Kind() == reflect.Pointer && v.IsNil() {
+		return holdParameter{}
+	}
+	return h.asParameter()
+}
 
 // dependOnHold makes k subject to the check if its params name a hold.
 func (k *call) dependOnHold(params fields) {

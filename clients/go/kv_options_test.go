@@ -33,3 +33,18 @@ func TestAnEmptyConditionNeverMakesAWriteUnconditional(t *testing.T) {
 	}
 	wantEqual(t, "the revision", must(c.KV.Get(ctx, name)).ModRevision, revision)
 }
+
+func TestANilHolderIsRejectedWithTheNameOfItsParameter(t *testing.T) {
+	c, ctx, name := connect(t)
+	wantRejection := func(_ any, err error) {
+		t.Helper()
+		if codeOf(err) != "INVALID_PARAMETER" || !strings.Contains(err.Error(), "heldBy: the holder") {
+			t.Errorf("a nil holder gave %v", err)
+		}
+	}
+	for _, holder := range []Holder{nil, (*Held)(nil), (*Item[int])(nil)} {
+		wantRejection(c.KV.Put(ctx, name, nil, HeldBy(holder)))
+		wantRejection(NewQueue[int](c, name).Push(ctx, 1, PushHeldBy(holder)))
+	}
+	wantRejection(c.KV.Txn(ctx, Txn{HeldBy: (*Held)(nil), Then: []Step{PutStep(name, nil)}}))
+}

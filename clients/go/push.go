@@ -79,7 +79,7 @@ func Labels(labels map[string]string) PushOption {
 
 // PushHeldBy makes a push fail with [ErrLost] unless holder still holds its lock or item.
 func PushHeldBy(holder Holder) PushOption {
-	return func(item fields) { item["heldBy"] = holder.asParameter() }
+	return func(item fields) { item["heldBy"] = parameterOf(holder) }
 }
 
 // Pushed is the result of pushing an item.

@@ -27,7 +27,7 @@ func (s *Sequence) NextN(ctx context.Context, n int) (int64, error) {
 // NextFor allocates a number for a claimed [Item]. Every attempt at the item receives the same
 // number, so a crash leaves no gap.
 func (s *Sequence) NextFor(ctx context.Context, item Holder) (int64, error) {
-	return s.next(ctx, fields{"name": s.name, "item": item.asParameter()})
+	return s.next(ctx, fields{"name": s.name, "item": parameterOf(item)})
 }
 
 // A NumberOption configures [Sequence.NextForKey].

@@ -129,7 +129,7 @@ func (kv *KV) Txn(ctx context.Context, txn Txn) (TxnResult, error) {
 	n := len(txn.Then)
 	params := fields{"compare": compare, "success": steps[:n], "failure": steps[n:]}
 	if txn.HeldBy != nil {
-		params["heldBy"] = txn.HeldBy.asParameter()
+		params["heldBy"] = parameterOf(txn.HeldBy)
 	}
 	var response struct {
 		Succeeded bool

@@ -3,6 +3,7 @@ package holdfast
 import (
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -187,6 +188,9 @@ func appendValue(buf []byte, value any) ([]byte, error) {
 	case fields:
 		return appendFields(buf, v)
 	case holdParameter:
+		if v.fields == nil {
+			return nil, errors.New("the holder is nil; pass a lock or an item that you hold")
+		}
 		return appendFields(buf, v.fields)
 	case []fields:
 		return appendList(buf, v)
