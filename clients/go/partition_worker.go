@@ -36,13 +36,12 @@ func (s *Partitions) Work(
 		tenures: map[int]context.CancelFunc{}, nextWarning: map[string]instant{},
 	}
 	w.c, w.grace, w.working = c, 30*time.Second, context.WithoutCancel(ctx)
-	for _, option := range options {
-		option(&w.worker)
+	if err := w.configure("Partitions.Work", options, "Grace"); err != nil {
+		return err
 	}
-	if w.concurrency != 0 || w.drain != 0 || w.untilEmpty || w.grace < 0 {
-		return invalid("partitions accept only WorkerTTL, OnError and a Grace that is not negative")
+	if w.grace < 0 {
+		return invalid("Grace must be at least 0, not %v", w.grace)
 	}
-	w.warnOfIgnored(ctx, "Partitions.Work", "Concurrency", "Drain", "MaxPause", "ErrorDetails")
 	if err := w.enter(); err != nil {
 		return err
 	}

@@ -42,8 +42,9 @@ func (q *Queue[T]) Work(
 	w.running = map[*Item[T]]bool{}
 	w.c, w.concurrency, w.drain, w.ttl = q.c, 1, 30*time.Second, 30*time.Second
 	w.maxPause = unsetPause
-	for _, option := range options {
-		option(&w.worker)
+	accepted := []string{"Concurrency", "Drain", "UntilEmpty", "MaxPause", "ErrorDetails"}
+	if err := w.configure("Queue.Work", options, accepted...); err != nil {
+		return err
 	}
 	if w.maxPause == unsetPause {
 		if w.maxPause = defaultMaxPause; w.untilEmpty {
@@ -56,7 +57,6 @@ func (q *Queue[T]) Work(
 	if w.maxPause < 0 {
 		return invalid("MaxPause must be at least 0, not %v", w.maxPause)
 	}
-	w.warnOfIgnored(ctx, "Queue.Work", "Grace")
 	w.backoff.limit = w.maxPause
 	return w.run(ctx, w.claimItems, w.drainItems)
 }

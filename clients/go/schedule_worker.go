@@ -30,13 +30,9 @@ func (s *Schedule) Work(
 ) error {
 	w := &jobWorker{schedule: s, handle: handle, running: map[*Run]chan struct{}{}}
 	w.c, w.drain = s.c, never
-	for _, option := range options {
-		option(&w.worker)
+	if err := w.configure("Schedule.Work", options, "Drain"); err != nil {
+		return err
 	}
-	if w.concurrency != 0 || w.untilEmpty {
-		return invalid("Concurrency and UntilEmpty apply only to queues")
-	}
-	w.warnOfIgnored(ctx, "Schedule.Work", "Concurrency", "Grace", "MaxPause", "ErrorDetails")
 	return w.run(ctx, w.claimRuns, w.awaitAll)
 }
 

@@ -2,12 +2,12 @@ package holdfast
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 )
 
-// A WorkOption configures [Queue.Work], [Schedule.Work] or [Partitions.Work].
+// A WorkOption configures [Queue.Work], [Schedule.Work] or [Partitions.Work]. Each of them
+// rejects an option that does not apply to it.
 type WorkOption func(*worker)
 
 // named returns an option that does not apply to every kind of worker.
@@ -18,14 +18,17 @@ func named(name string, set func(*worker)) WorkOption {
 	}
 }
 
-// warnOfIgnored logs the given options that method ignores. It does not reject them, because a
-// program may pass one list of options to several kinds of worker.
-func (w *worker) warnOfIgnored(ctx context.Context, method string, ignored ...string) {
-	for _, name := range ignored {
-		if slices.Contains(w.given, name) {
-			w.c.warnOnce(ctx, "holdfast: "+method+" ignores the option "+name+"; remove it")
+// configure applies options. It fails for a named option that is not among the accepted names.
+func (w *worker) configure(method string, options []WorkOption, accepted ...string) error {
+	for _, option := range options {
+		option(w)
+	}
+	for _, name := range w.given {
+		if !slices.Contains(accepted, name) {
+			return invalid("the option %s does not apply to %s; remove it", name, method)
 		}
 	}
+	return nil
 }
 
 // Concurrency sets how many items a queue's worker processes at the same time. The default is 1.
@@ -56,7 +59,9 @@ func WorkerTTL(d time.Duration) WorkOption {
 
 // UntilEmpty makes a queue's worker return once no item can be claimed and none is in progress.
 // Delayed items, including those that wait for a retry, stay in the queue.
-func UntilEmpty() WorkOption { return func(w *worker) { w.untilEmpty = true } }
+func UntilEmpty() WorkOption {
+	return named("UntilEmpty", func(w *worker) { w.untilEmpty = true })
+}
 
 // MaxPause limits how long a queue's worker pauses its claims while it keeps failing and other
 // workers succeed. The pause doubles from 250 milliseconds, and ends when a handler returns

@@ -1,24 +1,31 @@
-//go:build go1.25
-
 package holdfast
 
 import (
+	"context"
+	"strings"
 	"testing"
-	"time"
 )
 
-func TestWorkerWarnsOfOptionsThatItIgnores(t *testing.T) {
-	atVirtualNode(t, "", func(n *virtualNode) {
-		n.run(0, hanging[*Run](n.hang), Grace(time.Second), MaxPause(0), Drain(0))
-		n.own(hanging[*Partition](n.hang), Drain(0), Grace(0))
-		n.consume(hanging[*Item[int]](n.hang), Grace(time.Second), Drain(0), MaxPause(0))
-		n.grant(0)
-		for _, text := range []string{
-			"Schedule.Work ignores the option Grace", "Schedule.Work ignores the option MaxPause",
-			"Partitions.Work ignores the option Drain", "Queue.Work ignores the option Grace",
-		} {
-			wantEqual(n.t, "the number of warnings that "+text, n.logged(text), 1)
+func TestWorkerRejectsAnOptionThatDoesNotApply(t *testing.T) {
+	c, ctx, name := connect(t)
+	ctx, cancel := context.WithCancel(ctx)
+	cancel() // A worker that accepts its options returns nil.
+	for method, cases := range map[string]map[string]error{
+		"Queue.Work": {"Grace": NewQueue[int](c, name).Work(ctx, nil, Grace(0))},
+		"Schedule.Work": {
+			"Grace":    c.Schedule(name, Cron("@daily", "UTC")).Work(ctx, nil, Grace(0)),
+			"MaxPause": c.Schedule(name, Cron("@daily", "UTC")).Work(ctx, nil, MaxPause(0)),
+		},
+		"Partitions.Work": {
+			"Drain":        c.Partitions(name, 1).Work(ctx, nil, Drain(0)),
+			"UntilEmpty":   c.Partitions(name, 1).Work(ctx, nil, UntilEmpty()),
+			"ErrorDetails": c.Partitions(name, 1).Work(ctx, nil, ErrorDetails()),
+		},
+	} {
+		for option, err := range cases {
+			if err == nil || !strings.Contains(err.Error(), option+" does not apply to "+method) {
+				t.Errorf("%s with %s gave %v", method, option, err)
+			}
 		}
-		wantEqual(n.t, "the number of warnings", n.logged("ignores"), 4)
-	})
+	}
 }
