@@ -94,6 +94,12 @@ test("processes that CMD left in its group are killed as well: 121", async () =>
   expect(pids.filter(lives)).toEqual([]);
 });
 
+test("the processes of a failed CMD have exited before the next grant", async () => {
+  const { lock, pids } = await start("failed", "sleep 30 & echo pids $!; exit 3");
+  expect(await livingWhenGranted("failed", pids)).toEqual([]);
+  expect((await lock.ended).code).toBe(3);
+});
+
 test("holdfast killed: CMD is dead before another is granted", async () => {
   const { lock, pids } = await start("killed");
   const living = livingWhenGranted("killed", pids);

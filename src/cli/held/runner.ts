@@ -1,6 +1,6 @@
 /**
  * The one way to run CMD while a lock or a claim is held, for `lock`, `elect`, `once`, `cron` and
- * the `work` commands. If CMD exits normally, the processes that it leaves behind live on. In every
+ * the `work` commands. If CMD succeeds, the processes that it leaves behind live on. In every
  * other case, the run finishes only when all of its processes have exited.
  */
 import type { SpawnOptions } from "node:child_process";
@@ -27,7 +27,7 @@ export interface Supervision {
   readonly held: Proven;
   readonly ttlMs: number;
   readonly events: GuardEvents;
-  /** The time between SIGTERM and SIGKILL for the processes that a killed CMD leaves behind. */
+  /** The time between SIGTERM and SIGKILL for the processes that a failed CMD leaves behind. */
   readonly killAfterMs?: number | undefined;
   /** Selects the processes that `terminate` and `requestStop` signal. The default is `all`. */
   readonly killMode?: KillMode | undefined;
@@ -103,7 +103,7 @@ export async function runSupervised(
     guard = new Guard(held, ttlMs, streams.links, events);
     const end = await start(what, streams, guard, supervision);
     const wasStopped = await guard.mayHaveStopped();
-    if (supervision.wasInterrupted?.(end) || wasStopped || end.killed)
+    if (supervision.wasInterrupted?.(end) || wasStopped || end.code !== 0)
       await guard.stopRest(killAfterMs);
     return { ...end, wasStopped, wasUnwatched: guard.isUnwatched };
   } finally {

@@ -108,7 +108,7 @@ export function heldCommand(name: string, description: string): Command {
     .addOption(
       new Option(
         "--kill-after <duration>",
-        "time between SIGTERM and SIGKILL for the processes that an interrupted or killed CMD " +
+        "time between SIGTERM and SIGKILL for the processes that a failed or interrupted CMD " +
           "leaves behind (default 10s)",
       ).argParser(durationWithin("0", "24h")),
     )
