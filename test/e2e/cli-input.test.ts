@@ -115,7 +115,7 @@ describe("an oversized input", () => {
     ...WRITERS.map(writer => [`yes | holdfast ${writer} dump`, 4, VALUE_LIMIT] as const),
     ["holdfast put dump --file /dev/zero", 4, VALUE_LIMIT],
     ["holdfast queue push dump --lines --file /dev/zero", 4, VALUE_LIMIT],
-    ["yes | holdfast queue push dump --lines", 2, "at most 512 MiB"],
+    ["yes | holdfast queue push dump --lines", 2, "at most 256 MiB"],
     ["yes | holdfast txn", 2, "limit of 8 MiB"],
     ["holdfast undelete --resume /dev/zero", 2, "not a file that undelete has saved"],
     ["yes | tr -d '\\n' | holdfast user add ana", 4, "password is too long"],

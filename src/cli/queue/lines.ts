@@ -6,8 +6,8 @@ import { checkValueSize, readInput } from "../kv/input.js";
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 const UTF_8_MARK_BYTES = 3;
-/** The whole input is examined as one string, and Node has no longer strings. */
-const MAX_INPUT_MIB = 512;
+/** The whole input is examined before the first push, and is in memory twice while it is read. */
+const MAX_INPUT_MIB = 256;
 
 export interface Lines {
   readonly items: readonly Uint8Array[];
