@@ -94,6 +94,8 @@ test("instances see each other through deletions, lost leases, a leader failure 
 
   await register("new", "api", { url: LARGE });
   await reported("old", { event: "replaced" });
+  // A predecessor that kept running would compete for the key after each deletion.
+  await call({ do: "unregister", of: "old" });
   let revision = await listed({ url: LARGE });
   for (const id of LANGUAGES) await hf.kv.delete(`api/${id}`);
   revision = await listed({ url: LARGE }, revision);

@@ -32,7 +32,9 @@ class Wire:
         for message in json.loads(frame):
             if "hello" in message:
                 self.leases = message["hello"].get("leases", [])
-                self.reply(0, {"welcome": {"clusterId": "c", "nodeId": "1", "leader": "1"}})
+                linked = [f"http://node{n}:1" for n in range(len(self.platform.urls))]
+                welcome = {"clusterId": "c", "nodeId": "1", "leader": "1", "linkedUrls": linked}
+                self.reply(0, {"welcome": welcome})
                 continue
             self.requests.append(message)
             if message.get("op") != "lease.keepalive":
