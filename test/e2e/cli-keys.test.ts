@@ -138,6 +138,14 @@ describe("deleting below a prefix", () => {
     await post("/v1/kv/delete", { prefix: "late/", locks: true });
   });
 
+  test("in steps deletes a long key that begins with a byte order mark", async () => {
+    await post("/v1/kv/put", { key: `\ufeff${"m".repeat(80)}`, value: "" });
+    const client = connect({ endpoints: cluster.endpoints });
+    onTestFinished(() => client.close());
+    const what = { prefix: "\ufeffm", locks: false, guard: {}, onSteps: () => {} };
+    expect(await deleteInSteps(client, what)).toMatchObject({ deleted: 1 });
+  });
+
   test('refuses "", which is every key, except with --all', async () => {
     await run("put", "precious", "x");
     const unset = await run("del", "", "--prefix");

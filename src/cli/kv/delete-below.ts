@@ -47,7 +47,8 @@ export async function deleteInSteps(client: Client, what: DeleteBelow): Promise<
       lockKeysKept += records.length - wanted.length;
       const steps = wanted
         .filter(({ createRevision }) => createRevision <= before)
-        .map(({ key }) => ({ delete: { key } }));
+        // As text, a long key with a byte order mark would be rejected.
+        .map(({ key }) => ({ delete: { key: Buffer.from(key) } }));
       const sent: Promise<WireResultOf<"kv.txn">>[] = [];
       while (steps.length > 0)
         sent.push(client.kv.txn({ success: steps.splice(0, LIMITS.txnOperations), ...what.guard }));
