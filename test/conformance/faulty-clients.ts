@@ -43,6 +43,13 @@ export const FAULTS: readonly Fault[] = [
     step: { result: "second" },
   },
   {
+    name: "a latch appends to a name that ends in a slash",
+    find: /if self\.name\.endswith\("\/"\) else self\.name/,
+    replace: "if False else self.name",
+    scenario: "a latch whose name ends in a slash counts down below its own prefix",
+    step: { request: "second" },
+  },
+  {
     name: "a failed block does not set lost",
     find: /aborts_on_failure=abort_on_failure/,
     replace: "aborts_on_failure=False",

@@ -157,6 +157,13 @@ class Driver:
     async def do_delete(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].kv.delete(command["key"], **self.guard(command))
 
+    async def do_clear(self, command: dict[str, Any]) -> None:
+        params = {name: command[name] for name in ("prefix", "locks") if name in command}
+        await self.clients[command["client"]].call("kv.delete", params)
+
+    async def do_latch(self, command: dict[str, Any]) -> None:
+        await self.clients[command["client"]].latch(command["key"], 1).count_down()
+
     async def do_barrier(self, command: dict[str, Any]) -> None:
         hf, name = self.clients[command["client"]], f"{command['client']}/{command['session']}"
         if name not in self.results:

@@ -5,6 +5,7 @@ import {
   connect,
   HandOverAsked,
   LockLostError,
+  latch,
   RunStoppedError,
   StuckError,
 } from "holdfast-client";
@@ -166,6 +167,10 @@ const ACTIONS = {
   async delete({ client, key, of }) {
     await clients.get(client).kv.delete(key, of === undefined ? {} : { heldBy: results.get(of) });
   },
+  async clear({ client, prefix, locks }) {
+    await clients.get(client).call("kv.delete", locks ? { prefix, locks } : { prefix });
+  },
+  latch: ({ client, key }) => latch(clients.get(client), key, 1).countDown(),
   async barrier({ client, key, session: name }) {
     const [hf, id] = [clients.get(client), `${client}/${name}`];
     if (!sessions.has(id)) sessions.set(id, hf.session());

@@ -25,3 +25,16 @@
     - { call: write, do: put, key: a, value: "1", emptyCondition: true }
     - { result: write, error: INVALID_PARAMETER }
     - { untold: kv.put }
+
+- name: a key option decides whether deleting a prefix ends its locks
+  why: a second client could acquire a lock whose holder is still working
+  hold: [kv.delete]
+  steps:
+    - { call: keys, do: clear, prefix: jobs/ }
+    - { request: first, op: kv.delete, params: { prefix: jobs/ }, absent: [locks] }
+    - { answer: first, ok: { deleted: 2, revision: 7, lockKeysKept: 1 } }
+    - { result: keys }
+    - { call: all, do: clear, prefix: jobs/, locks: true }
+    - { request: second, op: kv.delete, params: { prefix: jobs/, locks: true } }
+    - { answer: second, ok: { deleted: 1, revision: 8 } }
+    - { result: all }

@@ -50,8 +50,8 @@ type command struct {
 
 	Service, ID string
 
-	KeepLease, EmptyCondition bool
-	Revision                  int64
+	KeepLease, EmptyCondition, Locks bool
+	Revision                         int64
 
 	Set      string
 	Count    int
@@ -323,6 +323,13 @@ func (t *task) execute(
 			conditions = append(conditions, holdfast.HeldBy(of.result.(holdfast.Holder)))
 		}
 		_, err := hf.KV.Delete(ctx, c.Key, conditions...)
+		return nil, err
+	case "clear":
+		deletePrefix := hf.KV.DeletePrefix
+		if c.Locks {
+			deletePrefix = hf.KV.DeletePrefixAndLocks
+		}
+		_, err := deletePrefix(ctx, c.Prefix)
 		return nil, err
 	case "once":
 		run, err := c.schedule(hf).Claim(ctx, time.UnixMilli(*c.AtMs))
