@@ -24,6 +24,8 @@ test("the route keeps locks by default", async () => {
 test.each([
   ["the route with locks=true", () => node.ask("DELETE", "/v1/kv?prefix=/d/&locks=true")],
   ["etcd's DeleteRange", () => node.etcd("kv/deleterange", range)],
+  ["etcd's range", () => node.etcd("kv/deleterange", { ...range, rangeEnd: b64("/e") })],
+  ["etcd's open range", () => node.etcd("kv/deleterange", { ...range, rangeEnd: b64("\0") })],
   ["etcd's Txn", () => node.etcd("kv/txn", { success: [{ requestDeleteRange: range }] })],
   ["etcd's v2 API", () => node.ask("DELETE", "/v2/keys/d?recursive=true")],
 ])("%s ends locks", async (_api, remove) => {

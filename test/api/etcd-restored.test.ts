@@ -141,6 +141,14 @@ describe("with a lease from the backup", () => {
   });
 });
 
+test("a mutex does not continue with a key once its lease has ended", async () => {
+  const s = exactCopy();
+  await s.etcd("Put", { key: base64("free/7") });
+  await s.etcd("LeaseGrant", { ID: 7, TTL: 60 });
+  await s.etcd("LeaseRevoke", { ID: 7 });
+  expect(await s.etcd("Txn", mutex("free", "7"))).toEqual([{ error: NOT_FOUND }]);
+});
+
 test.each([
   ["Lock", { name: FREE, lease: 7 }],
   ["Lock", { name: FREE, lease: 0 }],

@@ -1,6 +1,6 @@
 /** A transaction can delete keys and then put them, and each key still changes only once. */
 import { expect, test } from "vitest";
-import { type Command, readKey, SINCE, type TxnStep } from "../../src/state/index.js";
+import { type Command, newerOption, readKey, SINCE, type TxnStep } from "../../src/state/index.js";
 import { Driver } from "./driver.js";
 
 const txn = (...success: TxnStep[]): Command => ({
@@ -110,4 +110,12 @@ test("older entries reject the put", () => {
   driver.format = SINCE.putAfterDelete - 1;
   driver.do(txn(put("c/a")));
   expect(driver.do(txn(CLEAR, put("c/a")))).toMatchObject({ code: "INVALID_PARAMETER" });
+});
+
+test("older entries cannot contain a step that ends locks", () => {
+  const command = txn({ ...CLEAR, endsLocks: true });
+  const driver = new Driver();
+  driver.format = SINCE.stepsKeepLocks - 1;
+  expect(newerOption(command, driver.format)).toBe("locks");
+  expect(driver.do(command)).toMatchObject({ details: { parameter: "command" } });
 });
