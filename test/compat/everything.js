@@ -280,6 +280,35 @@ async function keepLatestValues({ write, done }, [{ lease }], name) {
 }
 
 /**
+ * Deletes a prefix that contains a lock. Format 13 adds steps that keep or end locks, keys that are
+ * deleted and put in one revision, and appends that ignore a slash.
+ * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
+ */
+async function replaceKeys({ write, done }, [{ lease }], name, format) {
+  const prefix = `${name}/`;
+  const key = `${prefix}key`;
+  for (const lock of ["kept", "ended"])
+    await write("lock/acquire", { name: `${prefix}${lock}`, lease, waitMs: 0 });
+  await write("kv/put", { key, value: "deleted" });
+  // Release 0.12.0 encodes this request differently, so it would not recognize a retry.
+  await done("kv/delete", { prefix });
+  const { revision } = await write("kv/put", { key, value: "old" });
+  if (format >= 13)
+    await write("kv/txn", {
+      success: [
+        { delete: { prefix: `${prefix}ended/`, locks: true } },
+        { delete: { prefix } },
+        { put: { key, value: "new" } },
+        { append: { prefix: `${prefix}line/`, value: "" } },
+      ],
+    });
+  return [
+    ["kv/range", { prefix }, ["records"]],
+    ["kv/get", { key, revision }],
+  ];
+}
+
+/**
  * Snapshots and log entries have separate encodings, so both must contain these features.
  * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
  */
@@ -288,6 +317,7 @@ const writeFeatures = async (node, leases, place, format) => [
   ...(format >= 10 ? await keyItems(node, `keyed-${place}`) : []),
   ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
   ...(format >= 10 ? await prioritizeQueue(node, leases, `priorities-${place}`) : []),
+  ...(await replaceKeys(node, leases, `replaced-${place}`, format)),
   ...(await defineJob(node, leases, place)),
   ...(await dividePartitions(node, leases, `feeds-${place}`)),
   ...(await labelItems(node, `labelled-${place}`)),

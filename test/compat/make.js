@@ -90,10 +90,15 @@ async function restore() {
   execFileSync(process.execPath, [...command, ...member, "--hold-sequences"], { input });
   node = start(SMALL_SNAPSHOTS);
   await ready();
+  // From format 13, the grant to this waiter uses a revision that changes no key.
+  const waiter = await done("lease/grant", { ...LONG, owner: "worker@restored" });
+  await done("kv/append", { prefix: "after-quiet-time", value: "", lease: waiter.lease });
   await done("recovery/update", { quietMs: 0 });
   await setSequence(done, "restored-set", 20);
   return [
     ["recovery/get", {}],
+    ["cluster/status", {}, ["clusterId"]],
+    ["lock/inspect", { name: "after-quiet-time" }],
     ["lease/keepalive", { lease }],
     ["sequence/get", { name: "restored-unset" }],
     ["sequence/get", { name: "restored-set" }],
