@@ -52,7 +52,7 @@ it("a refused transaction that would write a key twice names it", () => {
   const txn = s.client().call("kv.txn", { success: [put, put] });
   expect(s.code(txn)).toBe("INVALID_PARAMETER");
   expect(txn.outcome).toMatchObject({
-    failure: { message: expect.stringMatching(/write a twice/) },
+    failure: { message: expect.stringMatching(/write a twice; .* finalize the upgrade/) },
   });
 });
 

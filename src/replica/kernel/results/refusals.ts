@@ -114,7 +114,7 @@ const MESSAGES: { readonly [Code in StateErrorCode]: (details: Details) => strin
   INVALID_PARAMETER: d =>
     d.key === undefined
       ? `${shown(d, "parameter")}: ${d.problem === undefined ? "invalid value" : shown(d, "problem")}`
-      : `a transaction may write each key only once, but this transaction would write ${shown(d, "key")} twice`,
+      : `this transaction would write ${shown(d, "key")} twice; put each key only once, or, if the put follows a deletion, finalize the upgrade to log format 13`,
   KEY_TOO_LARGE: d => `the key is longer than ${shown(d, "limitBytes")} bytes; shorten it`,
   VALUE_TOO_LARGE: d => `the value is longer than ${shown(d, "limitBytes")} bytes; shorten it`,
   NOT_AUTHENTICATED: d =>
