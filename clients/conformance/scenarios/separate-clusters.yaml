@@ -147,3 +147,21 @@
     - { answer: next, error: NO_SUCH_LEASE }
     - { serve: auth.whoami }
     - { result: lock, error: SEPARATE_CLUSTERS }
+
+- name: a write that may have been applied is retried although the endpoints span two clusters
+  why: the error would report that the write was not applied
+  nodes: 2
+  unlinked: true
+  hold: [kv.put, auth.whoami]
+  steps:
+    - { call: read, do: call, op: kv.get, params: { key: a } }
+    - { result: read }
+    - { others: c2, afterMs: 1500 }
+    - { call: write, do: put, key: a, value: "1" }
+    - { request: first, op: kv.put }
+    - { request: check, op: auth.whoami }
+    - { answer: check }
+    - { answer: first, error: OUTCOME_UNKNOWN }
+    - { request: second, op: kv.put, again: first }
+    - { answer: second }
+    - { result: write }

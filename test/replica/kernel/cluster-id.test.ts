@@ -2,6 +2,7 @@
 import { NO_CLUSTER_ID } from "holdfast-protocol";
 import { afterEach, expect, test, vi } from "vitest";
 import type { Replica } from "../../../src/replica/index.js";
+import { ClusterId } from "../../../src/replica/kernel/cluster-id.js";
 import { ENTRY_FORMAT, SINCE } from "../../../src/state/index.js";
 import { Cluster } from "../cluster.js";
 import { FakeLog } from "../fake-log.js";
@@ -120,4 +121,19 @@ test.each([
   });
   const restarted = new RestoredCluster(state, s.loop.wallMs(), Array(voters).fill(0));
   expect(sharedId(restarted)).toBe(isShown ? sharedId(s) : NO_CLUSTER_ID);
+});
+
+test("a voter with a learner shows no ID while it replays the entries before a takeover", () => {
+  const members = [
+    { id: 1, role: "voter" },
+    { id: 2, role: "learner" },
+  ];
+  const log = { status: () => ({ nodeId: 1, lastIndex: 9 }), members: () => members };
+  const machine = { finishedIndex: 5, possiblyHalfApplied: { clusterId: "lost" } };
+  const id = new ClusterId(log as never, () => machine as never);
+  expect(id.get()).toBe(NO_CLUSTER_ID);
+  id.started();
+  expect(id.get()).toBe(NO_CLUSTER_ID);
+  Object.assign(machine, { finishedIndex: 9, possiblyHalfApplied: { clusterId: "new" } });
+  expect(id.get()).toBe("new");
 });
