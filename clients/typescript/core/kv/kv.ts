@@ -115,7 +115,8 @@ export class KvImpl implements Kv {
     );
   }
 
-  list(options: ListOptions): EntryList {
+  list(options: ListOptions, misplaced?: unknown): EntryList {
+    rejectSecondArgument(misplaced);
     checkOptions(options, LIST_OPTIONS);
     const pages = new ListPages(this.#context, options);
     const entries = entriesOf(pages, options);
@@ -124,7 +125,8 @@ export class KvImpl implements Kv {
     }) as typeof entries & Pick<EntryList, "revision">;
   }
 
-  watch(options: WatchOptions): AsyncIterable<Change> {
+  watch(options: WatchOptions, misplaced?: unknown): AsyncIterable<Change> {
+    rejectSecondArgument(misplaced);
     if ((options?.key === undefined) === (options?.prefix === undefined))
       throw invalid("watch", "called with either a key or a prefix");
     checkOptions(options, WATCH_OPTIONS);
@@ -228,6 +230,11 @@ function validateGuard(guard: Guard | undefined, known: Options): HoldfastError 
     "heldBy",
     "the result of acquire(), { key }, { name, token }, or a claimed queue item",
   );
+}
+
+/** Other calls take their options last, where a watch would silently lose its `from`. */
+function rejectSecondArgument(misplaced: unknown): void {
+  if (misplaced !== undefined) throw invalid("options", "part of the first argument");
 }
 
 function validateTxnOptions(options: CallOptions | undefined): HoldfastError | null {
