@@ -162,6 +162,53 @@
     - { result: watch, error: OVERLOADED }
     - { request: put, op: kv.put }
 
+- name: a watch whose revision the node has refused to read fails at the next write
+  why: a release must not wait for the watch's next retry, which can be ten seconds away
+  hold: [watch.start, kv.put, kv.range]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first, error: OVERLOADED }
+    - { request: firstRead, op: kv.range }
+    - { answer: firstRead, error: OVERLOADED }
+    - { request: second, op: watch.start }
+    - { answer: second, error: OVERLOADED }
+    - { request: secondRead, op: kv.range }
+    - { answer: secondRead, error: OVERLOADED }
+    - { request: third, op: watch.start }
+    - { answer: third, error: OVERLOADED }
+    - { request: thirdRead, op: kv.range }
+    - { answer: thirdRead, error: OVERLOADED }
+    - { request: fourth, op: watch.start }
+    - { call: write, do: put, key: a1, value: v }
+    - { result: watch, error: OVERLOADED }
+    - { request: put, op: kv.put }
+
+- name: a watch whose revision the node has refused to read gets a new chance after a reconnect
+  why: the next node may have room for it
+  hold: [watch.start, kv.put, kv.range]
+  steps:
+    - { call: watch, do: watch, prefix: a }
+    - { request: first, op: watch.start }
+    - { answer: first, error: OVERLOADED }
+    - { request: firstRead, op: kv.range }
+    - { answer: firstRead, error: OVERLOADED }
+    - { request: second, op: watch.start }
+    - { answer: second, error: OVERLOADED }
+    - { request: secondRead, op: kv.range }
+    - { answer: secondRead, error: OVERLOADED }
+    - { request: third, op: watch.start }
+    - { answer: third, error: OVERLOADED }
+    - { request: thirdRead, op: kv.range }
+    - { answer: thirdRead, error: OVERLOADED }
+    - { request: fourth, op: watch.start }
+    - { cut: true }
+    - { request: fifth, op: watch.start }
+    - { call: write, do: put, key: a1, value: v }
+    - { untold: kv.put }
+    - { answer: fifth, ok: { revision: 10 } }
+    - { request: put, op: kv.put }
+
 - name: a write waits for the first leader of an earlier observer
   why: until then, a reconnect would start the observer again, and skip the terms in between
   hold: [election.observe, kv.put]
