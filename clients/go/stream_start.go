@@ -66,7 +66,7 @@ func (t *startingStreams) disconnected() {
 // waitsForStream reports whether k must wait. It is then sent later.
 func (c *Client) waitsForStream(k *call) bool {
 	t := &c.calls.starting
-	if !t.precedes(k) || !k.isWrite() || k.op == "lease.keepalive" {
+	if !t.precedes(k) || !k.isWrite() { // A keep-alive counts as a read.
 		return false
 	}
 	k.isHeld, t.held = true, append(t.held, k)
