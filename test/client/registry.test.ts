@@ -55,6 +55,25 @@ test("an update that was refused is not what is registered again", async () => {
   expect(lastWrite()).toMatchObject([{ put: { value: '"old"' } }]);
 });
 
+test("an update's late news of a twin does not unlist an instance that has written since", async () => {
+  cluster = new Cluster();
+  cluster.scripts["kv.put"] = put;
+  cluster.scripts["lease.get"] = () => {};
+  const registering = cluster.connect().registry("api").register(1, { id: "a" });
+  await cluster.settle();
+  const me = await registering;
+  const results = [{ range: { records: [{ lease: "twin", modRevision: 3 }] } }];
+  cluster.scripts["kv.txn"] = request => request.ok({ succeeded: false, revision: 3, results });
+  const first = watchFate(me.update(2));
+  await cluster.settle();
+  cluster.scripts["kv.txn"] = request => request.ok({ succeeded: true, revision: 5, results: [] });
+  await cluster.outcome(me.update(3));
+  cluster.node.last("lease.get").ok({});
+  await cluster.settle();
+  expect(first.error).toBeUndefined();
+  expect(me.signal.aborted).toBe(false);
+});
+
 test("a worker that may claim no more finishes what it has, and then says why", async () => {
   cluster = new Cluster();
   cluster.scripts["queue.claim"] = request =>
