@@ -23,6 +23,7 @@ export interface Scenario {
   readonly crowded?: boolean;
   readonly omitsScheme?: boolean;
   readonly storesKeys?: boolean;
+  readonly answersCancels?: boolean;
   readonly client?: Fields;
   readonly hold?: readonly string[];
   readonly steps: readonly Fields[];
@@ -179,6 +180,7 @@ export class Player {
     for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
     cluster.isUnlinked = scenario.unlinked === true;
     cluster.storesKeys = scenario.storesKeys === true;
+    cluster.answersCancels = scenario.answersCancels === true;
     cluster.isCrowded = scenario.crowded === true;
     cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);
     const player = new Player(scenario, driver, prefix, cluster);

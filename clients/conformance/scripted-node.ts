@@ -119,6 +119,8 @@ export class ScriptedCluster {
   isUnlinked = false;
   readonly rules = new WireRules();
   readonly cancelled = new Set<number>();
+  /** If true, a held-back request fails with `CANCELLED` as soon as the client cancels it. */
+  answersCancels = false;
   /** Operations whose requests wait for the scenario. */
   readonly held = new Set<string>();
   /** The operations that the nodes reject with `UNAVAILABLE`. */
@@ -193,6 +195,11 @@ export class ScriptedCluster {
     else if (this.unavailable.has(op)) connection.send({ id, error: wireError("UNAVAILABLE") });
     else if (this.held.has(op)) this.pending.push(request);
     else if (!(this.storesKeys && this.keys.serve(request))) this.answer(request);
+  }
+
+  cancel(id: number, connection: Connection): void {
+    this.cancelled.add(id);
+    if (this.answersCancels) connection.send({ id, error: wireError("CANCELLED") });
   }
 
   /** Ends the lease of a key, and deletes the key. */
@@ -354,7 +361,7 @@ export class ScriptedNode {
       if (hello !== undefined && !isWelcomeLast) this.#welcome(connection);
       for (const message of frame) {
         if (!cluster.rules.accepts(message, connection.hello, connection.isText)) continue;
-        if (message.cancel !== undefined) cluster.cancelled.add(Number(message.cancel));
+        if (message.cancel !== undefined) cluster.cancel(Number(message.cancel), connection);
         if (message.probe !== undefined) cluster.probed(message.probe, connection);
         if (message.op === undefined) continue;
         const { id, op, params = {} } = message as { id: number; op: string; params?: Fields };

@@ -228,12 +228,13 @@ describe("an ack that is rejected after its timeout", () => {
     },
   );
 
-  test("causes no nack if the handler has learned that the outcome is unknown", async () => {
+  test("with an unknown outcome fails the attempt when the handler ends", async () => {
     const { end } = await handling(true);
     cluster.node.last("queue.ack").fail("INTERNAL");
     await cluster.settle();
-    await end();
     expect(nacks()).toEqual([]);
+    await end();
+    expect(nacks()).toEqual(["retry"]);
   });
 
   test.each(["before", "after"])("%s the handler's corrected ack causes no nack", async when => {

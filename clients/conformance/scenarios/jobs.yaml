@@ -99,6 +99,24 @@
     - { answer: revoke }
     - { request: third, op: job.claim, anew: first, differs: lease }
 
+- name: a worker frees a run whose function ends after a result with an unknown outcome
+  why: the run may still be claimed, and would block its job for as long as the worker runs
+  answersCancels: true
+  hold: [job.claim, slot.finish, lock.release, lease.revoke]
+  steps:
+    - { call: worker, do: work, job: j, cron: "0 3 * * *" }
+    - { request: first, op: job.claim }
+    - { answer: first }
+    - { told: worker, event: run }
+    - { call: finishes, do: finish, of: worker, settles: true }
+    - { request: done, op: slot.finish }
+    - { cut: true }
+    - { request: resent, op: slot.finish, again: done }
+    - { answer: resent, error: REQUEST_EXPIRED }
+    - { request: renumbered, op: slot.finish, anew: done }
+    - { answer: renumbered, error: STATE_FULL }
+    - { request: frees, op: [slot.finish, lock.release, lease.revoke] }
+
 - name: a run that arrives after the worker was told to stop is given back unused
   why: a release would use up an attempt, or close the run without anybody having worked on it
   hold: [job.claim, slot.finish]

@@ -87,6 +87,23 @@
     - { answer: next, items: [] }
     - { request: frees, op: [queue.nack, lease.revoke] }
 
+- name: a worker frees an item whose handler ends after an acknowledgement with an unknown outcome
+  why: the item may still be claimed, and would block its group for as long as the worker runs
+  hold: [queue.claim, queue.ack, queue.nack, lease.revoke]
+  steps:
+    - { call: worker, do: consume, queue: q }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { told: worker, event: run }
+    - { call: acknowledges, do: finish, of: worker, settles: true }
+    - { request: ack, op: queue.ack }
+    - { cut: true }
+    - { request: resent, op: queue.ack, again: ack }
+    - { answer: resent, error: REQUEST_EXPIRED }
+    - { request: renumbered, op: queue.ack, anew: ack }
+    - { answer: renumbered, error: STATE_FULL }
+    - { request: frees, op: [queue.nack, lease.revoke] }
+
 - name: an item is lost if its check fails during a rejected acknowledgement
   why: the acknowledgement did not end the claim, so another worker may have the item
   hold: [queue.claim, kv.txn, queue.ack]

@@ -331,9 +331,8 @@ export class ClaimedItem<T> implements Item<T>, LeasedItem, InterruptibleHold {
     call.recover = error => {
       const isUnknown = finalError(call, error).outcome === "unknown";
       if (isUnknown || error.code === "NOT_CLAIMED") forget();
-      // A caller that learns of an unknown outcome decides what follows.
-      const isLeftToCaller = this.#waitingCallers > 0 && isUnknown;
-      if (this.#call === call && !isLeftToCaller) this.#rejected(op, error);
+      // After an unknown outcome, the item may still be claimed too.
+      if (this.#call === call) this.#rejected(op, error);
       return false;
     };
     this.#call = call;

@@ -21,6 +21,7 @@ from .tenancy import Tenancy
 Results = Mapping[Any, Text]
 OVERDUE = "the attempt did not finish within maxRunMs"
 UNPROVEN = "the worker's lease was not renewed in time"
+UNKNOWN = "the outcome of the handler's ack or nack is unknown"
 
 
 class Item(Tenancy, Generic[V]):
@@ -268,6 +269,13 @@ class Item(Tenancy, Generic[V]):
         self._results_sent += 1
         self._rejection = None
         call.on_late_rejection = rejected = partial(self._rejected, op, self._results_sent)
+
+        def unknown() -> None:
+            # The item may still be claimed. `on_late_rejection` covers a caller that has given up.
+            if not call.settled:
+                rejected(HoldfastError(UNKNOWN, code="OUTCOME_UNKNOWN"), is_late=False)
+
+        call.on_unknown = unknown
         if op == "kv.txn":
             self._unconfirmed = call
         try:
