@@ -278,7 +278,8 @@ func (q *Queue[T]) changeIDs(ctx context.Context, op string, ids []int64, common
 	}
 	if result.Skipped > 0 {
 		q.c.settings.Logger.WarnContext(ctx, "holdfast: the requeue skipped dead items, because "+
-			"other items hold their dedupe keys; retry when those are done",
+			"other items have taken their dedupe keys; purge those that are listed as superseded, "+
+			"and retry the others later",
 			"queue", q.name, "skipped", result.Skipped)
 	}
 	return result.Requeued + result.Purged, nil

@@ -50,6 +50,7 @@ export type { DeadItems } from "./features/queues/death-order.js";
 export type * from "./features/queues/declarations.js";
 export { checkQueueInvariants } from "./features/queues/invariants.js";
 export { type ItemState, type QueueItem, stateOf } from "./features/queues/item.js";
+export { mayBeRequeued } from "./features/queues/lost-keys.js";
 export * from "./features/queues/observed/read-affected.js";
 export * from "./features/queues/observed/read-priorities.js";
 export * from "./features/queues/observed/tenant-summary.js";

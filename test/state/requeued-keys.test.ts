@@ -1,11 +1,12 @@
-/** A requeue never gives one dedupe key two claims. */
+/** A requeue never gives one dedupe key two claims, and never runs a replaced value. */
 
 import { describe, expect, it } from "vitest";
-import { findItem, type PushedItem, SINCE } from "../../src/state/index.js";
+import { ENTRY_FORMAT, findItem, type PushedItem, SINCE } from "../../src/state/index.js";
 import { name, Queue } from "./queue-driver.js";
 
 const dedupeKey = "k";
 const UNIQUE = { dedupeKey, dedupeMode: "untilFinished" } as const;
+const REPLACE = { dedupeKey, dedupeMode: "replace" } as const;
 const DUPLICATE = { duplicates: [0] };
 
 const requeue = (q: Queue, ...values: string[]) =>
@@ -39,37 +40,139 @@ describe.each([
     expect([requeue(q), q.claim()]).toMatchObject([{ count: 1, skipped: 2 }, "-3"]);
   });
 
-  it.each([0, 60_000])("one item takes a free key back, with a dedupeMs of %i", dedupeMs => {
-    const q = kill(new Queue(reloads), "-1 -2");
-    q.push("-3", { ...UNIQUE, dedupeMs });
-    q.ack(q.claim());
-    expect([requeue(q), q.claim()]).toMatchObject([{ count: 1, skipped: 1 }, "-1"]);
-    expect([q.push("-4", UNIQUE), superseded(q)]).toMatchObject([DUPLICATE, 1]);
-    q.nack("-1", "dead");
-    expect([findItem(q.state, name, dedupeKey)?.value, superseded(q)]).toEqual(["-1", 1]);
+  it.each(["untilFinished", "replace"] as const)(
+    "an item stays dead after a later push with %s is done",
+    dedupeMode => {
+      const q = kill(new Queue(reloads), "-1");
+      q.push("-2", UNIQUE);
+      q.push("-3", { dedupeKey, dedupeMode });
+      q.ack(q.claim());
+      expect([requeue(q), requeue(q, "-1")]).toMatchObject(Array(2).fill({ count: 0, skipped: 1 }));
+      expect([q.claim(), q.values(), superseded(q)]).toEqual(["", "-1", 1]);
+    },
+  );
+
+  it("items without a mode take no key back, and are never skipped for each other", () => {
+    const plain = { dedupeKey, dedupeMs: 0 };
+    const q = kill(new Queue(reloads), "-1 -2", plain);
     requeue(q, "-1");
-    q.ack(q.claim());
-    expect(q.push("-5", UNIQUE)).toMatchObject({ duplicates: dedupeMs > 0 ? [0] : [] });
+    q.push("-3", plain);
+    expect([requeue(q), q.claim()]).toEqual([
+      { kind: "itemsChanged", count: 1, more: false },
+      "-1 -3 -2",
+    ]);
   });
 
-  it("an item without a mode takes no key back", () => {
-    const q = kill(new Queue(reloads), "-1", { dedupeKey, dedupeMs: 0 });
-    requeue(q);
-    q.push("-2", { dedupeKey });
-    expect(q.values()).toBe("-1 -2");
+  it("an item without a mode is skipped while a replacement has its key", () => {
+    const q = kill(new Queue(reloads), "-1/g", { dedupeKey, dedupeMs: 0 });
+    q.push("-2/g", REPLACE);
+    expect(requeue(q)).toMatchObject({ count: 0, skipped: 1 });
   });
 
-  it.each([
-    ["its own group", "-2/g", "-1"],
-    ["another group", "-2/h", "-2"],
-  ])("a blocking item and a holder in %s run one at a time", (_, holder, first) => {
-    const q = kill(new Queue(reloads), "-1/g");
-    q.push(holder, UNIQUE);
-    requeue(q);
-    expect(q.claim()).toBe(first);
-    q.ack(first);
-    requeue(q);
-    expect(q.claim()).toBe(first === "-1" ? "-2" : "-1");
+  describe("a blocking item", () => {
+    function blocked(options: Partial<PushedItem> = UNIQUE): Queue {
+      const q = kill(new Queue(reloads), "-1/g");
+      q.push("-2/g", options);
+      return q;
+    }
+
+    it.each([UNIQUE, { dedupeKey }])("runs before a later item of its group with %j", options => {
+      const q = blocked(options);
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1 }, "-1"]);
+      q.nack("-1", "dead");
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1 }, "-1"]);
+      q.ack("-1");
+      expect([q.push("-3", UNIQUE), q.claim()]).toMatchObject([DUPLICATE, "-2"]);
+      q.ack("-2");
+      expect(q.push("-4", REPLACE)).toMatchObject({ duplicates: [] });
+    });
+
+    it("stays dead if the later item is in another group", () => {
+      const q = kill(new Queue(reloads), "-1/g");
+      q.push("-2/h", UNIQUE);
+      q.ack(q.claim());
+      expect(requeue(q)).toMatchObject({ count: 0, skipped: 1 });
+    });
+
+    it("gets its key back if the later item is purged", () => {
+      const q = blocked();
+      requeue(q);
+      q.claim();
+      const ids = [findItem(q.state, name, dedupeKey)!.id];
+      q.run({ kind: "queue.purge", name, ids, onlyDead: false });
+      expect([q.push("-3", UNIQUE), q.claim()]).toMatchObject([DUPLICATE, ""]);
+      q.ack("-1");
+      expect(q.state.workQueues.takenKeys.size).toBe(0);
+    });
+
+    it("is cancelled together with the later item, unless it is running", () => {
+      const cancel = { kind: "queue.cancel", name, dedupeKey } as const;
+      const [dead, running] = [blocked(), blocked()];
+      expect([dead.run(cancel), dead.values()]).toMatchObject([{ outcome: "cancelled" }, ""]);
+      requeue(running);
+      running.claim();
+      expect([running.run(cancel), running.values()]).toMatchObject([{ outcome: "running" }, "-1"]);
+      expect(running.push("-3", UNIQUE)).toMatchObject(DUPLICATE);
+    });
+
+    it("makes a replacement fail until it has finished, also within one batch", () => {
+      const rejected = { code: "INVALID_PARAMETER", details: { parameter: "dedupeMode" } };
+      const q = kill(new Queue(reloads), "-1/g");
+      const items = [UNIQUE, REPLACE].map(options => ({ ...options, value: "", group: "g" }));
+      expect(q.run({ kind: "queue.push", name, items })).toMatchObject(rejected);
+      q.push("-2/g", UNIQUE);
+      requeue(q);
+      expect(q.push("-3", REPLACE)).toMatchObject(rejected);
+      q.ack(q.claim());
+      expect([q.push("-3", REPLACE), q.values()]).toMatchObject([{ duplicates: [] }, "-3"]);
+    });
+
+    it("loses its key if it dies again without blocking", () => {
+      const q = blocked();
+      requeue(q);
+      q.configure({ blockOnDead: false });
+      q.nack(q.claim(), "dead");
+      q.push("-3/g", REPLACE);
+      q.ack(q.claim());
+      expect([requeue(q), q.values()]).toMatchObject([{ count: 0, skipped: 1 }, "-1"]);
+    });
+  });
+
+  describe("an item from an earlier format", () => {
+    /** The items -1 and -2 are dead, and nothing shows whether they have lost their keys. */
+    function finalized(options: Partial<PushedItem>): Queue {
+      const q = kill(new Queue(reloads, {}, SINCE.requeueChecksKeys - 1), "-1 -2", options);
+      q.push("-3", options);
+      q.ack(q.claim());
+      q.format = ENTRY_FORMAT;
+      return q;
+    }
+
+    it("reclaims its free key, so the items of that key run one at a time and in order", () => {
+      const q = finalized(UNIQUE);
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1, skipped: 1 }, "-1"]);
+      expect([requeue(q), q.push("-4", UNIQUE)]).toMatchObject([{ count: 0 }, DUPLICATE]);
+      q.ack("-1");
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1 }, "-2"]);
+    });
+
+    it("does not drop a push without a mode during its run", () => {
+      const plain = { dedupeKey, dedupeMs: 0 };
+      const q = finalized(plain);
+      requeue(q, "-1");
+      expect([q.push("-4", plain), q.claim()]).toMatchObject([DUPLICATE, "-1"]);
+      expect([q.push("-5", plain), q.values()]).toMatchObject([{ duplicates: [] }, "-1 -2 -5"]);
+    });
+
+    it("shares the key with a later item of the group that it blocks", () => {
+      const q = new Queue(reloads, {}, SINCE.requeueChecksKeys - 1);
+      q.configure({ blockOnDead: true });
+      kill(q, "-1/g").push("-2/g", UNIQUE);
+      q.format = ENTRY_FORMAT;
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1 }, "-1"]);
+      q.run({ kind: "queue.cancel", name, dedupeKey });
+      expect(q.push("-3", UNIQUE)).toMatchObject(DUPLICATE);
+    });
   });
 
   it("an earlier format requeues both items", () => {
@@ -82,16 +185,20 @@ describe.each([
 });
 
 it("a full state rejects a requeue that would add a key", () => {
-  const q = kill(new Queue(false, { maxStateBytes: 100_000 }), "-1");
+  const q = kill(new Queue(false, { maxStateBytes: 100_000 }, SINCE.requeueChecksKeys - 1), "-1");
   q.push("-2", UNIQUE);
   q.ack(q.claim());
+  q.format = ENTRY_FORMAT;
   const grant = (n: number) => q.do({ kind: "lease.grant", lease: `${n}`, ttlMs: 10_000 });
   for (let n = 1; grant(n).kind !== "refused"; n++);
   expect(requeue(q)).toMatchObject({ code: "STATE_FULL" });
 });
 
-it("a requeue without ids passes over skipped items, and always ends", () => {
-  const q = new Queue();
+it.each([
+  [ENTRY_FORMAT, { count: 1_000, more: false, skipped: 12_000 }],
+  [SINCE.requeueChecksKeys - 1, { count: 0, more: false, skipped: 10_000 }],
+])("a requeue without ids ends after the superseded items of format %i", (format, result) => {
+  const q = new Queue(false, {}, format);
   const requeueAll = () => q.do({ kind: "queue.requeue", name, ids: [] });
   const killAll = (items: PushedItem[]): void => {
     q.do({ kind: "queue.push", name, items });
@@ -109,11 +216,8 @@ it("a requeue without ids passes over skipped items, and always ends", () => {
     value: "",
     dedupeKey: `${n}`,
   }));
-  for (let round = 0; round < 10; round++) killAll(keyed);
-  expect(requeueAll()).toEqual({ kind: "itemsChanged", count: 1_000, more: false, skipped: 9_000 });
-
-  q.do({ kind: "queue.purgeWaiting", name, ids: [], beforeId: 0 });
-  for (let round = 0; round < 3; round++) killAll(keyed);
-  expect(requeueAll()).toEqual({ kind: "itemsChanged", count: 0, more: false, skipped: 10_000 });
+  for (let round = 0; round < 13; round++) killAll(keyed);
+  q.format = ENTRY_FORMAT;
+  expect(requeueAll()).toEqual({ kind: "itemsChanged", ...result });
   expect(q.machine.workOfEntry).toBeGreaterThanOrEqual(10_000);
 });

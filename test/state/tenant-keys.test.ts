@@ -56,6 +56,16 @@ describe.each([
     expect(q.push("a1", options)).toMatchObject(rejected("a finished item without the label"));
   });
 
+  it("is rejected for all tenants if its item finished before tenants were turned on", () => {
+    const q = new Queue(reloads);
+    q.push("a1", options);
+    q.ack(q.claim());
+    expect(q.push("a2", options)).toMatchObject(DUPLICATE);
+    q.on();
+    expect(q.push("b1", options)).toMatchObject(rejected("before tenants were turned on"));
+    expect(q.push("-1", options)).toMatchObject(DUPLICATE);
+  });
+
   it("keeps the earlier rule if its item finished before finalizing", () => {
     const q = pushed(SINCE.keysOfTenants - 1);
     expect(q.push("b1", options)).toMatchObject(DUPLICATE);

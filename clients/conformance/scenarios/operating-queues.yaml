@@ -17,7 +17,7 @@
 
 - name: a requeue logs the dead items that it has skipped, and continues
   why: the count alone would not explain why items are still dead
-  client: { logs: other items hold their dedupe keys }
+  client: { logs: other items have taken their dedupe keys }
   hold: [queue.items, queue.requeue]
   steps:
     - { call: all, do: requeue, queue: q }

@@ -341,7 +341,7 @@ export const QueueRequeueResult = record({
   requeued: count("The number of items requeued."),
   more: flag("Whether there are more dead items."),
   skipped: Type.Optional(
-    count("The number of items that stay dead because other items hold their dedupe keys, if any."),
+    count("The number of items that stay dead because other items took their dedupe keys, if any."),
   ),
 });
 export const QueuePurgeParams = record({

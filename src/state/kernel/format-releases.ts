@@ -48,7 +48,7 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
     release: "0.13.0",
     enables: [
       "A group waits for its dead item. Finalizing turns on blockOnDead for every queue, even if it was turned off; items that are already dead do not block. To turn it off again, run holdfast queue configure NAME --block-on-dead no afterwards.",
-      "The dedupe mode replace never retries an older value, and a requeue skips an item whose key another item holds.",
+      "The dedupe mode replace never retries an older value, and a requeue skips an item whose key a later push has taken.",
       "A push is rejected instead of ignored if its dedupe key belongs to another tenant.",
       "Dead items do not expire while sequences are held after a restore.",
       "Extending the claim on a queue item never shortens the claim.",

@@ -346,7 +346,7 @@ export const SINCE = {
   groupsWaitForDead: 13,
   /** A push with the mode `replace` supersedes a claimed item, and deletes a dead item. */
   replaceSupersedes: 13,
-  /** A requeue skips an item whose key another item holds, and returns a lost key that is free. */
+  /** A requeue skips an item that has lost its key (`features/queues/lost-keys.ts`). */
   requeueChecksKeys: 13,
   /** A push of any mode is rejected if its key is another tenant's, even after the item is gone. */
   keysOfTenants: 13,

@@ -159,6 +159,8 @@ export class ReplicatedState {
     if (this.entryFormat < SINCE.endedGrantsForDay && format >= SINCE.endedGrantsForDay)
       this.limits = rememberedForDay(this.limits);
     if (this.isEmpty && format >= SINCE.randomClusterIds) this.clusterId = CLUSTER_ID.pending;
+    if (this.entryFormat < SINCE.requeueChecksKeys && format >= SINCE.requeueChecksKeys)
+      this.workQueues.lastUnmarkedId = this.workQueues.counter;
     const startsBlocking =
       this.entryFormat < SINCE.groupsWaitForDead && format >= SINCE.groupsWaitForDead;
     this.entryFormat = format;

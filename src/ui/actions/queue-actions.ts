@@ -63,7 +63,7 @@ async function amountOf(filter: WireParamsOf<"queue.items">, known: number): Pro
 export const extentOfPart = (filter: WireParamsOf<"queue.items">, known: number) => async () =>
   affects(await amountOf(filter, known));
 
-const SKIPS_HELD_KEYS = "An item stays dead while another item holds its dedupe key.";
+const SKIPS_HELD_KEYS = "An item stays dead if another item has taken its dedupe key.";
 
 /** Retries the item `id`, or all dead items if `id` is omitted. */
 export const requeue = (name: Text, id?: number): Action => ({

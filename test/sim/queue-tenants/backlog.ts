@@ -24,6 +24,8 @@ export interface Known {
   readonly group: string;
   /** The claimed item that this item has replaced, and must wait for. */
   readonly follows: Known | undefined;
+  /** Whether the item was pushed in a format that records lost keys and the tenants of keys. */
+  readonly isMarked: boolean;
   state: "waiting" | "delayed" | "claimed" | "dead";
   /** False while the push is delayed, and while the item is dead without blocking its group. */
   hasPlace: boolean;
@@ -115,6 +117,7 @@ export class Backlog {
       // A group that is named after the key counts as no group.
       group: follows !== undefined && ["", key].includes(group) ? follows.group : group,
       follows,
+      isMarked: this.hasSafeRules,
       state: "delayed",
       hasPlace: false,
       dueMs: this.nowMs + delayMs,

@@ -28,7 +28,7 @@ async function produce(host: Host): Promise<void> {
       name,
       priorityLabel: random.below(4) === 0 ? "" : PRIORITY,
       keepDeadMs: oneOf(random, [0, 600_000]),
-      blockOnDead: random.below(4) === 0,
+      blockOnDead: random.below(2) === 0,
     });
   } else if (dice < 12) {
     await (left < MAX_LEFT ? pushBurst(host) : find(host));
@@ -48,16 +48,25 @@ async function produce(host: Host): Promise<void> {
   host.count("keyed operation");
 }
 
-/** Items of this key often die, so requeues meet the items that have taken the key meanwhile. */
+/**
+ * Items of this key often die, so requeues meet the items that have taken the key meanwhile. The
+ * key mostly keeps its mode and group, because only then does it get a blocker and a later item.
+ */
 async function retryFragile({ client, random, model }: Host): Promise<void> {
-  const dead = model().backlog.all.filter(({ key, state }) => key === FRAGILE && state === "dead");
-  if (dead.length > 0 && random.below(2) === 0) {
+  const all = model().backlog.all.filter(({ key }) => key === FRAGILE);
+  const dead = all.filter(({ state }) => state === "dead");
+  const dice = random.below(12);
+  if (dead.length > 0 && dice < 4) {
     await client.call("queue.requeue", { name, ids: dead.map(({ id }) => id) });
-    return;
+  } else if (all.length > 1 && dice < 6) {
+    await client.call("queue.purge", { name, ids: all.slice(-1).map(({ id }) => id) });
+  } else {
+    const [value, labels] = [JSON.stringify(FRAGILE), { [PRIORITY]: "high" }];
+    const dedupeMode = random.below(8) === 0 ? "replace" : "untilFinished";
+    const group = random.below(4) === 0 ? {} : { group: "brittle" };
+    const item = { value, labels, dedupeKey: FRAGILE, dedupeMode, ...group } as const;
+    await client.call("queue.push", { name, items: [item] });
   }
-  const [value, labels] = [JSON.stringify(FRAGILE), { [PRIORITY]: "high" }];
-  const item = { value, labels, dedupeKey: FRAGILE, dedupeMode: "untilFinished" } as const;
-  await client.call("queue.push", { name, items: [item] });
 }
 
 /** All tenants compete for the key `common`. */

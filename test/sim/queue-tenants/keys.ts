@@ -4,7 +4,8 @@
  * run ends only when the model has no waiting item, so the last value of every key is delivered.
  *
  * From format 13 on, a replaced item never runs again or beside its replacement, a requeue skips an
- * item whose key another item holds, and no push meets another tenant's key.
+ * item that has lost its key, and no push meets another tenant's key. An item that blocks the group
+ * of the key's next item shares that key instead of losing it.
  */
 
 import type { PushedItem } from "../../../src/state/index.js";
@@ -26,6 +27,10 @@ interface Key {
   untilMs: number | null;
   /** Whether the key remembers the tenant of its item, which is gone. */
   remembersTenant: boolean;
+  /** The item that runs first, for as long as it stays in its group. */
+  earlier: Known | undefined;
+  /** Whether a requeue has given the key to an item from an earlier format. */
+  readonly isReclaimed: boolean;
 }
 
 export class Keys {
@@ -51,6 +56,8 @@ export class Keys {
   originalOf({ dedupeKey = "", dedupeMode }: PushedItem): number | undefined {
     const key = this.#keys.get(dedupeKey);
     if (key === undefined || dedupeMode === "replace") return undefined;
+    const isRunning = this.holderOf(dedupeKey)?.state === "claimed";
+    if (key.isReclaimed && dedupeMode === undefined && isRunning) return undefined;
     return key.untilMs === null && key.item.state === "dead" ? undefined : key.item.id;
   }
 
@@ -73,6 +80,11 @@ export class Keys {
     return dedupeMode === "replace" && this.#backlog.hasSafeRules;
   }
 
+  #earlierOf(name = ""): Known | undefined {
+    const earlier = this.#keys.get(name)?.earlier;
+    return earlier?.hasPlace ? earlier : undefined;
+  }
+
   isOutdated(item: Known): boolean {
     return this.#keys.get(item.key)?.outdated === item;
   }
@@ -88,9 +100,14 @@ export class Keys {
     const key = this.#keys.get(pushed.dedupeKey ?? "");
     const holder = this.holderOf(pushed.dedupeKey);
     const replaces = holder !== undefined && pushed.dedupeMode === "replace";
-    const isChecked = replaces || (holder ? this.#backlog.hasSafeRules : key?.remembersTenant);
-    if (hasTenants && isChecked && key?.item.label !== (pushed.labels?.[LABEL] ?? SHARED))
+    const label = pushed.labels?.[LABEL] ?? SHARED;
+    const isDropped = duplicateOf !== undefined && label !== SHARED && key?.item.isMarked;
+    const isChecked =
+      replaces || isDropped || (holder ? this.#backlog.hasSafeRules : key?.remembersTenant);
+    if (hasTenants && isChecked && key?.item.label !== label)
       this.#fail(`a push met the key of item ${key?.item.id} of another tenant`);
+    if (replaces && this.#earlierOf(pushed.dedupeKey))
+      this.#fail(`a replacement has left an older value of the key ${pushed.dedupeKey}`);
     if (replaces)
       sometimes(holder.state === "claimed" ? "a running item lost its key" : "a key was replaced");
   }
@@ -102,7 +119,7 @@ export class Keys {
   ): Known[] {
     const key = this.#keys.get(dedupeKey);
     const holder = this.holderOf(dedupeKey);
-    const first = key?.outdated ?? holder;
+    const first = key?.outdated ?? this.#earlierOf(dedupeKey) ?? holder;
     let expected = first === undefined ? "notFound" : "cancelled";
     if (first?.state === "claimed") expected = includeRunning ? "interrupted" : "running";
     if (outcome !== expected || id !== (first?.id ?? 0))
@@ -113,34 +130,48 @@ export class Keys {
     return outcome === "running" ? all.filter(item => item !== first) : all;
   }
 
-  /** Returns false if a requeue must leave the dead item alone. Otherwise, restores its key. */
+  /** Returns false if a requeue must leave the dead item alone. */
   requeue(item: Known): boolean {
-    if (!this.#backlog.hasSafeRules) return true;
-    const holder = this.holderOf(item.key);
-    if (holder === undefined && this.#dispossessed.delete(item)) {
-      sometimes("a requeued item took its key back");
-      this.#set(item, { untilFinished: true, untilMs: this.#keys.get(item.key)?.untilMs ?? null });
+    if (!this.#backlog.hasSafeRules || item.key === "") return true;
+    if (this.#dispossessed.has(item)) return false;
+    const key = this.#keys.get(item.key);
+    if (key === undefined && !item.isMarked) {
+      sometimes("an item from an earlier format reclaimed its key");
+      this.#set(item, { untilFinished: true, untilMs: null, isReclaimed: true });
       this.regained.push(item.key);
     }
-    const runsFirst = this.#backlog.blocking.includes(item) && holder?.group === item.group;
-    return holder === undefined || holder === item || runsFirst;
+    if (key === undefined || key.item === item || !key.untilFinished) return true;
+    const isAhead = item.hasPlace && this.holderOf(item.key)?.group === item.group;
+    if (key.supersedes || !isAhead || item.group === "") return false;
+    sometimes("a blocking item was requeued ahead of its key's next item");
+    key.earlier = item;
+    return true;
+  }
+
+  /** Call it when an attempt has failed. */
+  failed(item: Known): void {
+    const hasLeft = item.state === "dead" && !item.hasPlace;
+    if (hasLeft && this.#keys.get(item.key)?.earlier === item) this.#dispossessed.add(item);
   }
 
   take(item: Known, pushed: PushedItem): void {
     if (item.key === "") return;
     const holder = this.holderOf(item.key);
-    if (holder?.state === "dead" && this.#backlog.hasSafeRules) this.#dispossessed.add(holder);
+    const supersedes = this.#supersedes(pushed);
+    const dead = holder?.state === "dead" && this.#backlog.hasSafeRules ? holder : undefined;
+    const runsFirst = dead?.hasPlace && item.group !== "" && dead.group === item.group;
+    const earlier = runsFirst && !supersedes ? dead : undefined;
+    if (dead !== undefined && earlier === undefined) this.#dispossessed.add(dead);
 
     const untilFinished = pushed.dedupeMode !== undefined;
     const minimumMs = pushed.dedupeMs ?? (untilFinished ? 0 : DEFAULT_DEDUPE_MS);
     const untilMs = minimumMs === 0 ? null : this.#backlog.nowMs + minimumMs;
-    const supersedes = this.#supersedes(pushed);
-    this.#set(item, { untilFinished, untilMs, supersedes, outdated: item.follows });
+    this.#set(item, { untilFinished, untilMs, supersedes, outdated: item.follows, earlier });
   }
 
   #set(item: Known, key: Pick<Key, "untilFinished" | "untilMs"> & Partial<Key>): void {
-    const unset = { supersedes: false, outdated: undefined, remembersTenant: false };
-    this.#keys.set(item.key, { item, ...unset, ...key });
+    const flags = { supersedes: false, remembersTenant: false, isReclaimed: false };
+    this.#keys.set(item.key, { item, ...flags, outdated: undefined, earlier: undefined, ...key });
   }
 
   /** Frees the item's key if the event ends the key's lifetime. */
@@ -150,6 +181,14 @@ export class Keys {
     if (key?.item !== item) return;
     if (key.outdated !== undefined) {
       key.item = key.outdated;
+      this.regained.push(item.key);
+      return;
+    }
+
+    const earlier = this.#earlierOf(item.key);
+    if (event === "deleted" && earlier !== undefined) {
+      sometimes("a key returned to its earlier item");
+      this.#set(earlier, { untilFinished: true, untilMs: null });
       this.regained.push(item.key);
       return;
     }

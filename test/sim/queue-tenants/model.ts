@@ -90,6 +90,7 @@ export class TenantModel {
   #failed(item: Known, failure: Failure): void {
     if (this.keys.isOutdated(item)) this.#remove(item, "deleted");
     else this.backlog.fail(item, failure, this.rules.returnDelaysTenant);
+    this.keys.failed(item);
   }
 
   announced(): void {

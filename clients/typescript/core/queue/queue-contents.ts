@@ -164,7 +164,7 @@ export class QueueContents {
       changed += Number(ok.requeued ?? ok.purged);
       if (ok.skipped)
         this.#context.log.always(
-          `queue ${this.#name}: the requeue skipped ${ok.skipped} of the dead items, because other items hold their dedupe keys; retry when those are done`,
+          `queue ${this.#name}: the requeue skipped ${ok.skipped} of the dead items, because other items have taken their dedupe keys; purge those that are listed as superseded, and retry the others later`,
         );
       if (ok.more !== true) return changed;
       beforeId = ok.beforeId;

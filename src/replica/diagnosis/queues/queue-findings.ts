@@ -6,9 +6,9 @@ import {
   deadItemsOf,
   expectationOf,
   filledAtMs,
-  findItem,
   isExpirySuspended,
   lagSinceMs,
+  mayBeRequeued,
   type ObservedState,
   type QueueItem,
   type TenantSummary,
@@ -154,7 +154,6 @@ function blockedGroup(
   const reason = reasonText(moment, item);
   const group = shownText(moment.bytes, item.group);
   const waitingCount = viewGroup(state, queue.name, item.group)?.backlog ?? 0;
-  const holder = findItem(state, queue.name, item.dedupeKey);
   const behind =
     waitingCount === 0 ? "" : ` The group contains ${plural(waitingCount, "more item")}.`;
   return {
@@ -168,15 +167,16 @@ function blockedGroup(
     waitingCount,
     affectedCount: 1,
     itemId: item.id,
-    ...(holder === undefined || holder.group === item.group
+    ...(mayBeRequeued(state, item)
       ? {
           advice: "Fix the cause and requeue the item, or delete the item.",
           action: "requeue",
           ...command(moment, "queue", "requeue", queue.name, String(item.id)),
         }
       : {
-          advice: `Item ${holder.id} holds the same dedupe key. Requeue this item once that item is done, or delete one of the two.`,
-          ...command(moment, "queue", "get", queue.name, String(holder.id)),
+          advice:
+            "Another item has taken this item's dedupe key, so a requeue skips this item. If the other item covers its work, delete this item.",
+          ...command(moment, "queue", "get", queue.name, String(item.id)),
         }),
   };
 }

@@ -86,10 +86,11 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
     const key = dedupeKey === "" ? undefined : state.workQueues.takenKey(queue, dedupeKey);
     // Released programs push a listed item's fields again, and a key would make that push a
     // duplicate. Those programs use no mode, so only keys with a mode are listed.
-    const isListed = (key?.id === id || key?.supersededId === id) && key.untilFinished === true;
+    const hasKey = key !== undefined && [key.id, key.supersededId, key.earlierId].includes(id);
+    const isListed = hasKey && key.untilFinished === true;
     const isSuperseded =
       key?.supersededId === id ||
-      (item.dead && key !== undefined && key.id !== id) ||
+      (item.dead && key !== undefined && key.id > id && !hasKey) ||
       state.observed.superseded.has(item);
     return Object.assign(
       itemView(core, item),

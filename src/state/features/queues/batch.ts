@@ -5,6 +5,7 @@ import { FREE_CHANGES, WORK } from "../../kernel/work.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { MAX_CHANGES } from "./due.js";
 import { type QueueItem, stateOf } from "./item.js";
+import type { ItemIndex } from "./work-queues.js";
 
 // These limits affect the results of commands, so they are part of the log entry format.
 /** A command with at most this many items costs no more than a put, so its work is not counted. */
@@ -18,12 +19,12 @@ export function spend(state: ReplicatedState, items: number): Refusal | null {
 
 /**
  * Selects the items whose ids the command lists. Without ids, selects the first batch of the items
- * in the state `only`, or of all items. `more` is true if items remain after the batch.
+ * in the index `only`, or of all items. `more` is true if items remain after the batch.
  */
 export function selectItems(
   { applying, workQueues }: ReplicatedState,
   { name, ids }: { readonly name: string; readonly ids: readonly number[] },
-  only: "dead" | "delayed" | null,
+  only: ItemIndex | null,
   isMeant: (item: QueueItem) => boolean = item => only === null || stateOf(item) === only,
 ): { readonly items: readonly QueueItem[]; readonly more: boolean } {
   const queue = workQueues.get(name);

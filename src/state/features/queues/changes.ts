@@ -8,7 +8,7 @@ import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
-import { isInGroup, type QueueItem, revived, withDelay } from "./item.js";
+import { isInGroup, type QueueItem, revived, withDelay, withLostKey } from "./item.js";
 import {
   canBeRetriedIn,
   firstDelayMs,
@@ -18,6 +18,7 @@ import {
   reviveInPlace,
   successorOf,
 } from "./latest.js";
+import { isEarlierItem } from "./lost-keys.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -158,7 +159,9 @@ function retryOrDie(
 
   if (waitMs === null) {
     const blocks = wouldBlock(queue, item);
-    const dead = { ...free, dead: true, blocks };
+    const died = { ...free, dead: true, blocks };
+    // Outside its group, an earlier item would no longer run before the item that has its key.
+    const dead = !blocks && isEarlierItem(state, item) ? withLostKey(died) : died;
     transition(state, queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
     reportAttempt(state, queue, item, "dead", given);

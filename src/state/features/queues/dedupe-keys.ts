@@ -1,7 +1,8 @@
 /**
  * The lifetime of dedupe keys, and their effect on a push. A key names one item. It lasts for its
  * minimum time, and also until that item is claimed or, with a `dedupeMode`, until it is removed.
- * `latest.ts` has the further rules of the modes `latest` and `replace`.
+ * `latest.ts` has the further rules of the modes `latest` and `replace`, and `lost-keys.ts` has the
+ * rules for a dead item whose key a push takes.
  */
 
 import type { PushedItem } from "../../core/kv/queue-step-codec.js";
@@ -9,6 +10,7 @@ import { SINCE } from "../../kernel/formats.js";
 import type { ReadonlyState, ReplicatedState } from "../../machine/replicated-state.js";
 import { labelOf, type QueueItem } from "./item.js";
 import { leaveKey } from "./latest.js";
+import { earlierItemOf } from "./lost-keys.js";
 import type { WorkQueue } from "./work-queue.js";
 import { isLatest, type TakenKey } from "./work-queues.js";
 
@@ -35,6 +37,8 @@ export function holderOf(
 /** A dead item keeps its key so that it can be found, but does not make a later push redundant. */
 export function isDuplicate({ dedupeMode }: PushedItem, { key, item }: KeyHolder): boolean {
   if (dedupeMode === "replace" || dedupeMode === "latest") return false;
+  // The item may have had no mode either, in which case its claim would have freed the key.
+  if (key.isReclaimed && dedupeMode === undefined && item?.token) return false;
   return !(key.untilFinished && key.untilMs === 0 && item?.dead);
 }
 
@@ -114,9 +118,15 @@ export function newKey(
       : { queue, key, id, untilMs: 0, untilFinished: true, supersededId };
   }
 
-  return dedupeMode === undefined
-    ? { queue, key, id, untilMs }
-    : { queue, key, id, untilMs, untilFinished: true };
+  const taken: TakenKey =
+    dedupeMode === undefined
+      ? { queue, key, id, untilMs }
+      : { queue, key, id, untilMs, untilFinished: true };
+  const earlier = holder?.item;
+  const runsFirst = earlier?.blocks && earlier.group === pushed.group;
+  return runsFirst && state.entryFormat >= SINCE.requeueChecksKeys
+    ? { ...taken, earlierId: earlier.id }
+    : taken;
 }
 
 /**
@@ -137,13 +147,22 @@ export function freeDedupeKey(
 
   if (taken.supersededId && taken.supersededId !== taken.id) leaveKey(state, queue, taken, id);
   else if (taken.id !== id) return;
-  else if (event === "deleted" || taken.untilMs === 0) workQueues.freeKey(taken);
+  else if (event === "deleted") freeOrReturn(state, queue, taken);
+  else if (taken.untilMs === 0) workQueues.freeKey(taken);
   else if (event !== "claimed") {
     const remaining = withoutItem(state, queue, taken, item);
     if (remaining === taken) return;
     workQueues.freeKey(taken);
     workQueues.takeKey(remaining);
   }
+}
+
+function freeOrReturn(state: ReplicatedState, from: WorkQueue, taken: TakenKey): void {
+  state.workQueues.freeKey(taken);
+  const earlier = earlierItemOf(state, from, taken);
+  if (earlier === undefined) return;
+  const { queue, id, dedupeKey: key } = earlier;
+  state.workQueues.takeKey({ queue, key, id, untilMs: 0, untilFinished: true });
 }
 
 /** Returns the key that remains for the rest of its minimum time when its item is gone. */

@@ -47,6 +47,8 @@ export function checkQueueInvariants(state: ReadonlyState): void {
   assert(workQueues.claimCount === inState(all, "claimed").length, "no claim is left over");
   for (const name of ["dead", "delayed"] as const)
     assert(workQueues[name].size === inState(all, name).length, `no ${name} item is left over`);
+  const requeueable = all.filter(item => item.dead && !item.hasLostKey);
+  assert(workQueues.requeueable.size === requeueable.length, "the requeueable items are indexed");
 
   const byQueue = groupBy(all, item => workQueues.ofItem(item));
   for (const { number } of workQueues.records.values("", null)) {
@@ -72,6 +74,7 @@ function checkFields(item: QueueItem): void {
   assert(item.dueMs === 0 || !item.dead, "a dead item has no deadline");
   assert((item.lease !== "") === is("claimed"), "exactly the claimed items have a lease");
   assert(!item.blocks || item.dead, "only a dead item blocks its group");
+  assert(!item.hasLostKey || item.dead, "an item that has lost its key stays dead");
   assert(!item.delaysTenant || is("delayed"), "only a delayed item delays its tenant");
 }
 

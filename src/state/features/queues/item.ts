@@ -66,7 +66,7 @@ export interface QueueItem {
   readonly delaysTenant?: boolean;
   /** The level that the item got from its pushes. A normal item does not have the field. */
   readonly priority?: "high" | "low";
-  /** Present if a push took the item's dedupe key while the item was dead. See `requeue.ts`. */
+  /** Present if a push took the item's dedupe key while the item was dead. See `lost-keys.ts`. */
   readonly hasLostKey?: true;
 }
 
@@ -111,10 +111,8 @@ export const atPriority = (item: QueueItem, priority: Priority): QueueItem =>
 export const withPriority = (item: QueueItem, priority: Priority): QueueItem =>
   priority === (item.priority ?? "normal") ? item : copyAt(item, priority);
 
-export function withLostKey(item: QueueItem, hasLostKey: boolean): QueueItem {
-  const copy = copyAt(item, item.priority ?? "normal");
-  return hasLostKey ? Object.assign(copy, { hasLostKey }) : copy;
-}
+export const withLostKey = (item: QueueItem): QueueItem =>
+  Object.assign(copyAt(item, item.priority ?? "normal"), { hasLostKey: true } as const);
 
 /** Omits `hasLostKey`. Only a literal gives the copy the size of a pushed item. */
 function copyAt(item: QueueItem, priority: Priority): QueueItem {

@@ -7,6 +7,7 @@ import { SINCE } from "../../kernel/formats.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
 import { hasSameGroup, isBoundToGroup, type KeyHolder } from "./dedupe-keys.js";
 import { labelOf } from "./item.js";
+import { earlierItemOf } from "./lost-keys.js";
 import type { WorkQueue } from "./work-queue.js";
 import { isLatest } from "./work-queues.js";
 
@@ -18,9 +19,30 @@ export function checkConflicts(
 ): Refusal | null {
   if (holder === undefined) return null;
   if (pushed.dedupeMode === "replace" || pushed.dedupeMode === "latest")
-    return checkSameTenant(queue, pushed, holder) ?? checkSameGroup(state, pushed, holder);
-  const checksTenant = state.entryFormat >= SINCE.keysOfTenants;
-  return (checksTenant ? checkSameTenant(queue, pushed, holder) : null) ?? checkStillRuns(holder);
+    return (
+      checkSameTenant(queue, pushed, holder) ??
+      checkSameGroup(state, pushed, holder) ??
+      checkNoEarlierItem(state, queue, holder)
+    );
+  if (state.entryFormat < SINCE.keysOfTenants) return checkStillRuns(holder);
+  return (
+    checkSameTenant(queue, pushed, holder) ??
+    checkKnownTenant(state, queue, pushed, holder) ??
+    checkStillRuns(holder)
+  );
+}
+
+/** The push would replace only the later of the key's two items, and leave an older value. */
+function checkNoEarlierItem(
+  state: ReadonlyState,
+  queue: WorkQueue | undefined,
+  { key }: KeyHolder,
+): Refusal | null {
+  if (earlierItemOf(state, queue, key) === undefined) return null;
+  return invalidBecause(
+    "dedupeMode",
+    "this key has two unfinished items that were pushed with another mode; let the first finish, or cancel the key",
+  );
 }
 
 /**
@@ -72,4 +94,24 @@ function checkSameTenant(
   else if (other === "")
     problem = `an item without the label ${label} holds this key; if it is this tenant's item, cancel it and push again`;
   return invalidBecause("dedupeKey", problem);
+}
+
+/**
+ * A key names no tenant if its item finished before the queue had a tenant label. Earlier formats
+ * stored no tenants at all, so the check would reject every true duplicate of their keys.
+ */
+function checkKnownTenant(
+  { workQueues }: ReadonlyState,
+  queue: WorkQueue | undefined,
+  { labels }: PushedItem,
+  { key, item }: KeyHolder,
+): Refusal | null {
+  const isUnknown =
+    item === undefined && key.tenant === undefined && key.id > workQueues.lastUnmarkedId;
+  if (!isUnknown || !queue?.tenantConfig || labelOf(labels, queue.tenantConfig.label) === "")
+    return null;
+  return invalidBecause(
+    "dedupeKey",
+    "an item that finished before tenants were turned on has this key; if it was not this tenant's item, include the tenant in the key",
+  );
 }

@@ -19,6 +19,7 @@ import {
   withLostKey,
 } from "./item.js";
 import { firstDelayMs, restartedDelayMs, reviveInPlace, withNewValue } from "./latest.js";
+import { isEarlierItem } from "./lost-keys.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -170,12 +171,16 @@ export function push(
     addItem(state, queue, item);
     remove(state, queue, earlier, "deleted");
   } else {
-    if (earlier?.dead && state.entryFormat >= SINCE.requeueChecksKeys)
-      transition(state, queue, earlier, withLostKey(earlier, true));
-    else if (earlier !== undefined) workQueues.observer.itemSuperseded(earlier);
+    if (earlier !== undefined) noteLostKey(state, queue, earlier);
     addItem(state, queue, item);
   }
   return item.id;
+}
+
+function noteLostKey(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
+  if (state.entryFormat < SINCE.requeueChecksKeys) state.workQueues.observer.itemSuperseded(item);
+  else if (item.dead && !isEarlierItem(state, item))
+    transition(state, queue, item, withLostKey(item));
 }
 
 function createItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): QueueItem {

@@ -14,6 +14,7 @@ import { fail } from "./changes.js";
 import { holderOf } from "./dedupe-keys.js";
 import { deleteItem, endClaimLease, MAX_CHANGES } from "./due.js";
 import { type QueueItem, stateOf } from "./item.js";
+import { earlierItemOf } from "./lost-keys.js";
 import { QueuePlan } from "./plan.js";
 import { purgeBatch } from "./purge-waiting.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -150,7 +151,9 @@ export function applyQueueCancel(
     return { kind: "itemCancelled", outcome: "notFound", id: 0 };
 
   const { key } = holder;
-  const item = workQueues.item(queue, key.supersededId || key.id) as QueueItem;
+  const item =
+    earlierItemOf(state, queue, key) ??
+    (workQueues.item(queue, key.supersededId || key.id) as QueueItem);
   if (item !== holder.item) deleteItem(state, queue, holder.item);
 
   const isRunning = item.token > 0;

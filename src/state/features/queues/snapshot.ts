@@ -183,10 +183,11 @@ function readNumbers(from: Reader): readonly IssuedNumbers[] {
 }
 
 /** Format 10 has a boolean instead, which has the same encoding. */
-const keyMode = oneOf(["plain", "untilFinished", "latest", "replace", "ofTenant"], {
+const keyMode = oneOf(["plain", "untilFinished", "latest", "replace", "ofTenant", "reclaimed"], {
   latest: SINCE.latestValues,
   replace: SINCE.replaceSupersedes,
   ofTenant: SINCE.keysOfTenants,
+  reclaimed: SINCE.requeueChecksKeys,
 });
 
 function writeTakenKey(into: Writer, taken: TakenKey, format: number): void {
@@ -201,7 +202,9 @@ function writeTakenKey(into: Writer, taken: TakenKey, format: number): void {
     keyMode.write(into, "ofTenant");
     into.string(taken.tenant);
   } else if (format >= SINCE.itemKeys) {
-    keyMode.write(into, taken.untilFinished ? "untilFinished" : "plain");
+    const mode = taken.untilFinished ? "untilFinished" : "plain";
+    keyMode.write(into, taken.isReclaimed ? "reclaimed" : mode);
+    if (format >= SINCE.requeueChecksKeys) into.count(taken.earlierId ?? 0);
   }
 }
 
@@ -211,23 +214,35 @@ function readTakenKey(from: Reader, format: number, read: ReadField): TakenKey {
   const id = from.count("id");
   const untilMs = from.count("untilMs");
   const mode = format < SINCE.itemKeys ? "plain" : read(keyMode, from);
-  if (mode === "plain") return { queue, key, id, untilMs };
-  if (mode === "untilFinished") return { queue, key, id, untilMs, untilFinished: true };
   if (mode === "ofTenant") return { queue, key, id, untilMs, tenant: readText(from, "tenant") };
-  const supersededId = from.count("supersededId");
-  return mode === "latest"
-    ? { queue, key, id, untilMs, untilFinished: true, supersededId }
-    : { queue, key, id, untilMs, untilFinished: true, supersededId, startsAfresh: true };
+  if (mode === "latest" || mode === "replace") {
+    const supersededId = from.count("supersededId");
+    return mode === "latest"
+      ? { queue, key, id, untilMs, untilFinished: true, supersededId }
+      : { queue, key, id, untilMs, untilFinished: true, supersededId, startsAfresh: true };
+  }
+
+  let taken: TakenKey =
+    mode === "plain"
+      ? { queue, key, id, untilMs }
+      : { queue, key, id, untilMs, untilFinished: true };
+  if (mode === "reclaimed") taken = { ...taken, isReclaimed: true };
+  const earlierId = format < SINCE.requeueChecksKeys ? 0 : from.count("earlierId");
+  return earlierId === 0 ? taken : { ...taken, earlierId };
 }
 
 export const WORK_QUEUES: Section = {
   parts: (
-    { entryFormat, workQueues: { counter, expiryFromMs, records, items, tenants, takenKeys } },
+    {
+      entryFormat,
+      workQueues: { counter, expiryFromMs, lastUnmarkedId, records, items, tenants, takenKeys },
+    },
     out,
   ) => [
     out.one(counter > 0, ITEM.counter, into => {
       into.count(counter);
       if (entryFormat >= SINCE.noExpiryInHold) into.count(expiryFromMs);
+      if (entryFormat >= SINCE.requeueChecksKeys) into.count(lastUnmarkedId);
     }),
     out.all(records, ITEM.workQueue, (into, record) => writeWorkQueue(into, record, entryFormat)),
     out.all(tenants.records, ITEM.tenant, writeTenant),
@@ -242,6 +257,8 @@ export const WORK_QUEUES: Section = {
         workQueues.counter = from.count("counter");
         if (state.entryFormat >= SINCE.noExpiryInHold)
           workQueues.expiryFromMs = from.count("expiryFromMs");
+        if (state.entryFormat >= SINCE.requeueChecksKeys)
+          workQueues.lastUnmarkedId = from.count("lastUnmarkedId");
       },
       [ITEM.workQueue]: from => workQueues.add(readWorkQueue(from, state.entryFormat, read)),
       [ITEM.tenant]: from => {

@@ -38,7 +38,13 @@ export interface TakenKey {
   readonly startsAfresh?: true;
   /** The tenant label of an item that is gone, or "". Present only if the queue had tenants then. */
   readonly tenant?: string;
+  /** The id of the item that had the key while it blocked this item's group (`lost-keys.ts`). */
+  readonly earlierId?: number;
+  /** Present if a requeue has given the key to an item whose mode is unknown (`lost-keys.ts`). */
+  readonly isReclaimed?: true;
 }
+
+export type ItemIndex = "dead" | "requeueable" | "delayed";
 
 export const isLatest = (key: TakenKey | undefined): boolean => key?.supersededId !== undefined;
 
@@ -63,6 +69,11 @@ export class WorkQueues {
   counter = 0;
   /** The cluster time before which being dead does not count towards `keepDeadMs`. */
   expiryFromMs = 0;
+  /**
+   * The counter when the cluster changed to format 13. The items up to this id may have lost their
+   * keys without a mark, and may have left keys that do not name their tenants.
+   */
+  lastUnmarkedId = 0;
   readonly records = new KeyMap<QueueRecord>();
   readonly items = new KeyMap<QueueItem>();
   readonly takenKeys = new KeyMap<TakenKey>();
@@ -76,6 +87,8 @@ export class WorkQueues {
   readonly timedClaims = new TimedHolds<number>();
   /** Ids of dead items, by the items' keys. */
   readonly dead = new KeyMap<number>();
+  /** Like `dead`, without the items that have lost their keys, so that those delay no requeue. */
+  readonly requeueable = new KeyMap<number>();
   readonly deathOrder = new DeathOrder();
   /** The time at which each queue's next dead item expires, by queue number. */
   readonly expiriesDue = new DeadlineHeap<number>();
@@ -263,7 +276,7 @@ export class WorkQueues {
   /** Visits the items from `fromId` on, in order of id, until `visit` returns false. */
   scanItems(
     { number }: WorkQueue,
-    only: "dead" | "delayed" | null,
+    only: ItemIndex | null,
     fromId: number,
     visit: (item: QueueItem) => boolean,
   ): void {
@@ -282,6 +295,13 @@ export class WorkQueues {
     const [from, to] = [itemKey(number, 0), itemKey(number, beforeId || this.counter + 1)];
     if (only === null) this.items.scanBackward(from, to, (_key, item) => visit(item));
     else this[only].scanBackward(from, to, key => visit(this.items.get(key) as QueueItem));
+  }
+
+  countLostKeys(name: string): number {
+    const queue = this.get(name);
+    if (queue === undefined) return 0;
+    const { counts, number } = queue;
+    return counts.dead - this.requeueable.count(itemKey(number, 0), itemKey(number + 1, 0));
   }
 
   claimed(token: number): QueueItem | undefined {
@@ -338,10 +358,12 @@ export class WorkQueues {
   #putDead(queue: WorkQueue, key: string, prev: QueueItem | null, item: QueueItem | null): void {
     if (prev?.dead) {
       this.dead.delete(key);
+      this.requeueable.delete(key);
       this.deathOrder.delete(prev);
     }
     if (item?.dead) {
       this.dead.set(key, item.id);
+      if (!item.hasLostKey) this.requeueable.set(key, item.id);
       this.deathOrder.add(item);
     }
     this.#scheduleExpiry(queue);

@@ -326,8 +326,7 @@ test.each([
 );
 
 test("a requeue reports the item that it skips, and the listing marks that item", () => {
-  const { t, claim } = begin("untilFinished");
-  const push = () => t.do("queue.push", { name, value: "", dedupeKey: "k", dedupeMs: 0 });
+  const { t, push, claim } = begin("untilFinished");
   push();
   t.do("queue.nack", { ...claim(), outcome: "dead" });
   push();
@@ -342,8 +341,20 @@ test("a blocking item's finding offers no requeue while another group's item hol
   expect(warnings()).toMatchObject([{ code: "dead-item-blocks", action: "requeue" }]);
   push({ delayMs: 60 * MINUTE });
   expect(warnings().map(({ action, advice }) => [action, advice])).toEqual([
-    [undefined, expect.stringContaining("holds the same dedupe key")],
+    [undefined, expect.stringContaining("a requeue skips this item")],
   ]);
+});
+
+test("a blocking item that shares its key with the group's next item is not superseded", () => {
+  const { t, push, claim, warnings } = begin("untilFinished");
+  push({ group: "g" });
+  t.do("queue.nack", { ...claim(), outcome: "dead" });
+  push({ group: "g" });
+  expect(warnings()).toMatchObject([{ code: "dead-item-blocks", action: "requeue" }]);
+  const listed = t.do("queue.items", { name }).items;
+  expect(listed.map(one => [one.dedupeKey !== undefined, one.superseded])).toEqual(
+    Array(2).fill([true, undefined]),
+  );
 });
 
 test("a limited tenant's finding names the group that holds an urgent item back", () => {

@@ -709,7 +709,8 @@ class Queue(HidesInternals, Generic[V]):
             if "skipped" in ok:
                 log.warning(
                     "queue %s: the requeue skipped %d of the dead items, "
-                    "because other items hold their dedupe keys; retry when those are done",
+                    "because other items have taken their dedupe keys; "
+                    "purge those that are listed as superseded, and retry the others later",
                     self.name,
                     ok["skipped"],
                 )

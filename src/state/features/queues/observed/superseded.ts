@@ -1,7 +1,7 @@
 /**
- * The claimed and dead items that have lost their dedupe keys to later pushes. Such an item runs an
- * older value if it is requeued. The state records that only since format 13, so a node knows only
- * those earlier cases that it has seen.
+ * The claimed and dead items that have lost their dedupe keys to later pushes. The state records that
+ * only since format 13, so a node knows only those earlier cases that it has seen. A requeue can
+ * still run the older values of those earlier cases.
  */
 import type { QueueItem } from "../item.js";
 

@@ -108,7 +108,7 @@ final class QueueContents {
       if (result.has("skipped")) {
         Threads.LOG.log(
             WARNING,
-            "queue %s: the requeue skipped %d of the dead items, because other items hold their dedupe keys; retry when those are done"
+            "queue %s: the requeue skipped %d of the dead items, because other items have taken their dedupe keys; purge those that are listed as superseded, and retry the others later"
                 .formatted(queue.name(), result.number("skipped")));
       }
       return (int) result.number(count);
