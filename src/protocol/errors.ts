@@ -261,7 +261,7 @@ export const ERRORS = {
       "leader, the leader or the requested `member` did not respond in time, or the operation " +
       "needs a log format that a new cluster may be about to choose. If `quietForMs` is set, " +
       "the cluster was restored and is not granting locks or issuing numbers yet. If `isHeld` " +
-      "is set, the sequence `name` must be set after a restore.",
+      "is set, the sequence or queue `name` waits until sequences are set after a restore.",
     "leader?, member?, quietForMs?, isStarting?, name?, isHeld?",
   ),
   NO_QUORUM: refusedNow(503, "The node is the leader, but has lost contact with a majority."),

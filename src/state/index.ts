@@ -61,11 +61,13 @@ export * from "./features/queues/read-items.js";
 export type * from "./features/queues/sequences/declarations.js";
 export * from "./features/queues/sequences/read.js";
 export {
+  countHeldQueues,
   countHeldSequences,
   countJumpingSequences,
   holdMatters,
   isExpirySuspended,
   isHeldSequence,
+  waitsForRelease,
 } from "./features/queues/sequences/restored.js";
 export type { IssuedNumbers } from "./features/queues/sequences/sequences.js";
 export type { QueueSettings } from "./features/queues/settings.js";

@@ -1,5 +1,7 @@
 /** Programs keep running through a restore, while an operator follows docs/operating/backup.md. */
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { connect } from "holdfast-client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { endAll, holdfast } from "./cli/holdfast.js";
@@ -150,4 +152,29 @@ test("a local backup is as old as its last entry, and an empty variable keeps th
   await restore(file, [], { HOLDFAST_HOLD_SEQUENCES: "" });
   const { body } = await node.post("/v1/recovery/get", {});
   expect(body.restore).toMatchObject({ isForced: true, holdsSequences: true });
+});
+
+test("in an earlier format, a queue with keepDeadMs waits for the end of the hold", async () => {
+  const file = join(cluster.directory, "earlier.backup");
+  const recorded = new URL("../compat/releases/0.11.0.backup.gz", import.meta.url);
+  writeFileSync(file, gunzipSync(readFileSync(recorded)));
+  await restore(file, ["--quiet-time", "0"]);
+  const hf = connect(node.url, { quiet: true });
+  onTestFinished(() => hf.close());
+  const queue = hf.queue("expiring");
+  await queue.configure({ keepDeadMs: 600_000 });
+  await queue.push("order");
+  const claimed = queue.claim();
+
+  const { sequences } = JSON.parse((await run("recovery", "status", "--json")).out);
+  for (const { name } of sequences) await run("seq", name, "--set", "900000", "--after-restore");
+  expect(await run("recovery", "release-sequences")).toMatchObject({
+    code: 1,
+    err: expect.stringContaining("with keepDeadMs have not run"),
+  });
+  // The rejected claim must not delay the client's other writes.
+  await hf.kv.put("unrelated", "1");
+  expect(await queue.inspect()).toMatchObject({ ready: 1, claimed: 0 });
+  await run("recovery", "release-sequences", "--force");
+  expect(await claimed).toMatchObject([{ value: "order" }]);
 });

@@ -160,10 +160,17 @@ async function objectionToRelease({ client, json, print }: Context): Promise<str
     );
   }
   const { restore } = await client.call("recovery.get", {});
-  return restore?.holdsSequences === true && restore.quietForMs > 0
-    ? "workers have not run since the restore, so their sequences may be missing from the list; " +
-        "end the quiet time, let them run, and check holdfast recovery status, or use --force"
-    : null;
+  if (restore?.holdsSequences !== true) return null;
+  if (restore.quietForMs > 0)
+    return (
+      "workers have not run since the restore, so their sequences may be missing from the list; " +
+      "end the quiet time, let them run, and check holdfast recovery status, or use --force"
+    );
+  return restore.heldQueues === undefined
+    ? null
+    : `the workers of ${plural(restore.heldQueues, "queue")} with keepDeadMs have not run since ` +
+        "the restore, so their sequences may be missing from the list; if you have set all their " +
+        "sequences, or they use none, use --force; to let them run first, use holdfast upgrade finalize";
 }
 
 /** The cluster cannot tell why an item has failed, so every queue with dead items is listed. */

@@ -23,6 +23,9 @@ export const Restore = record(
       ),
     ),
     holdsSequences: flag("Whether sequences issue numbers only once they have been set."),
+    heldQueues: Type.Optional(
+      count("The number of queues whose ready items wait for the hold to end, if any.", 1),
+    ),
   },
   "The last restore of the cluster.",
 );

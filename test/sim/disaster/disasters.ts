@@ -166,10 +166,10 @@ export class Disasters {
 
   #beginAftercare(): void {
     const { operator } = this;
-    const { quiet, sequences } = this.#site.plan;
+    const { hold, quiet, sequences } = this.#site.plan;
     operator.begin(operator.probeOldLeases());
     if (quiet === "shortened") operator.begin(operator.shortenQuietTime(this.#lostMs + MAX_TTL_MS));
-    if (sequences === "hold" || sequences === "setBack")
+    if (hold === "short" && (sequences === "hold" || sequences === "setBack"))
       operator.begin(operator.setSequences(sequences === "hold"));
   }
 }

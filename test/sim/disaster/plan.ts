@@ -14,6 +14,7 @@ const VALUES = {
   crashes: ["none", "leader"],
   format: ["newest", "previous"],
   tenants: ["off", "on"],
+  hold: ["short", "long"],
 } as const;
 
 type Parameter = keyof typeof VALUES;
@@ -30,10 +31,11 @@ export const DISASTER_HELP = PARAMETERS.map(
   name => `${name}=${[...new Set(VALUES[name])].join("|")}`,
 );
 
-/** Draws the parameters that `given` leaves open. */
+/** Draws the parameters that `given` leaves open. A long hold is a run of its own, on request. */
 export function drawDisaster(random: Random, given: Partial<DisasterPlan>): DisasterPlan {
   const drawn = PARAMETERS.map(name => [name, VALUES[name][random.below(VALUES[name].length)]]);
-  return { ...Object.fromEntries(drawn), ...given };
+  const hold = given.hold === "long" ? { sequences: "hold" } : { hold: "short" };
+  return { ...Object.fromEntries(drawn), ...given, ...hold };
 }
 
 /** Parses the value of `--disaster`, such as `any` or `first=force,outage=short`. */

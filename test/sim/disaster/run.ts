@@ -6,6 +6,7 @@ import type { Simulation } from "../verdict.js";
 import { Disasters } from "./disasters.js";
 import { invoicer, seeder } from "./invoice-program.js";
 import { candidate, locker, observer } from "./lock-programs.js";
+import { playLongHold } from "./long-hold.js";
 import { Mishaps } from "./mishaps.js";
 import { PartitionWorkers } from "./partition-programs.js";
 import { type DisasterPlan, drawDisaster, formatDisaster, MAX_TTL_MS } from "./plan.js";
@@ -30,7 +31,7 @@ export function disasterOf(seed: number, wanted: Partial<DisasterPlan>): Simulat
     world: site,
     play() {
       site.note(`disaster: ${formatDisaster(site.plan)}`);
-      return new DisasterRun(site).whole();
+      return site.plan.hold === "long" ? playLongHold(site) : new DisasterRun(site).whole();
     },
     finish(violation) {
       const digest = site.digestWith(violation?.what ?? site.era.machine.hash());

@@ -30,6 +30,8 @@ const DISASTERS: readonly Task[] = [
   "first=restore,second=sameBackup,outage=short,quiet=shortened,sequences=setBack,crashes=leader,format=newest",
   "first=standby,second=force,outage=short,quiet=covers,sequences=jump,crashes=none,format=previous",
   "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none,format=newest",
+  "first=restore,quiet=covers,hold=long,format=previous",
+  "first=force,quiet=covers,hold=long,format=newest",
 ].map((plan, at) => {
   const tenants = at === 1 ? "on" : "off";
   return { seed: at + 1, overrides: { disaster: { ...parseDisaster(plan), tenants } } };

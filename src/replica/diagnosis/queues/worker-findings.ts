@@ -9,6 +9,7 @@ import {
   type TenantSummary,
   usualOf,
   type WorkQueueView,
+  waitsForRelease,
 } from "../../../state/index.js";
 import { command, type Finding, type Moment } from "../findings/finding.js";
 import { overdue, warningAfterMs } from "../findings/overdue.js";
@@ -45,6 +46,8 @@ export function workerFindings(
 ): Finding[] {
   const stuck = claims === undefined ? null : stuckWorker(state, moment, queue, claims, tenants);
   if (queue.settings.paused || moment.isQuiet) return stuck === null ? [] : [stuck];
+  if (waitsForRelease(state, queue.name))
+    return [stuck, heldQueue(state, moment, queue)].filter(one => one !== null);
   const slow =
     withoutWorker(state, moment, queue, tenants) ??
     oldBacklog(state, moment, queue, stuck?.severity === "warning", tenants);
@@ -52,6 +55,29 @@ export function workerFindings(
   const failing =
     slow?.code === "backlog-old" ? null : failingKeys(state, moment, queue, { kind: "alive" });
   return [stuck, slow, failing].filter(one => one !== null);
+}
+
+function heldQueue(state: ObservedState, moment: Moment, queue: WorkQueueView): Finding | null {
+  const { name, counts } = queue;
+  if (counts.ready === 0) return null;
+  const waitingCount = counts.ready + counts.blocked;
+  return {
+    kind: "queue",
+    name,
+    code: "sequences-held",
+    severity: "warning",
+    cause:
+      "The queue delivers no items while sequences are held after the restore. Until the upgrade " +
+      "is finalized, keepDeadMs would delete the items that fail for lack of a number.",
+    sinceMs: Math.max(0, moment.nowMs - (state.restore?.clusterTimeMs ?? 0)),
+    waitingCount,
+    affectedCount: waitingCount,
+    advice:
+      "Set each sequence that your programs use, if any, with holdfast seq NAME --set NUMBER --after-restore. " +
+      "Then end the hold with holdfast recovery release-sequences. " +
+      "The queue also continues after holdfast upgrade finalize.",
+    ...command(moment, "recovery", "status"),
+  };
 }
 
 /** Counts the waiting items, except those that wait for their tenant's pause, delay or rate. */

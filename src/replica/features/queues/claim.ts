@@ -11,7 +11,9 @@ import {
   NEED,
   type QueueItem,
   throttledForMs,
+  waitsForRelease,
 } from "../../../state/index.js";
+import type { Failure } from "../../coordinator/index.js";
 import { type Handler, unexpectedResult } from "../../kernel/calls/call.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { given } from "../../kernel/results/given.js";
@@ -29,6 +31,7 @@ export const claimItems: Handler<"queue.claim"> = (
     waits: core.itemWaits,
     need: NEED.work,
     awaited: "an item",
+    obstacle: () => (waitsForRelease(core.machine.state, name) ? heldBack(name) : null),
     goesLast: () => givingWay.goesLast(),
     givesWay: (forMs, isWoken) => givingWay.mustWait(forMs, isWoken),
     command: ({ lease, share, asksAgain }) => ({
@@ -49,6 +52,16 @@ export const claimItems: Handler<"queue.claim"> = (
     },
   }).start();
 };
+
+/** `isHeld` makes clients retry this call without delaying their other calls. */
+const heldBack = (name: string): Failure => ({
+  code: "UNAVAILABLE",
+  message:
+    `queue ${name} delivers no items while sequences are held after a restore, because ` +
+    "keepDeadMs would delete the items that fail for lack of a number; retry once an operator " +
+    "has ended the hold, see holdfast recovery status",
+  details: { name, isHeld: true },
+});
 
 /** Returns null if the claim comes from a stored response and has already ended. */
 function itemsOf(

@@ -1,7 +1,7 @@
 /** Operations on the last restore of the cluster. */
 
 import type { ResultOf } from "holdfast-protocol";
-import { countJumpingSequences } from "../../../state/index.js";
+import { countHeldQueues, countJumpingSequences } from "../../../state/index.js";
 import { reading, writing } from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
@@ -19,6 +19,7 @@ export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
     quietMs,
     isForced: isForced || undefined,
     jumpingSequences: countJumpingSequences(core.machine.state) || undefined,
+    heldQueues: countHeldQueues(core.machine.state) || undefined,
   });
   return { restore: { atMs, dataAtMs, sinceMs, quietForMs, ...optional, holdsSequences } };
 }

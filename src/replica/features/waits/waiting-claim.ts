@@ -95,6 +95,8 @@ export interface WorkSource<Name extends ClaimOperation> {
   readonly need: Need;
   /** Describes the awaited work in messages. */
   readonly awaited: string;
+  /** Returns the reason why no claim may be proposed now, or null. */
+  obstacle?(): Failure | null;
   /** Whether the call must leave the next work to other workers, after doing so for `forMs`. */
   givesWay?(forMs: number, isWoken: boolean): boolean;
   /** Whether the other waiting calls must be woken first. */
@@ -242,14 +244,17 @@ export class WaitingClaim<Name extends ClaimOperation>
   }
 
   recheck(): void {
-    const { machine } = this.#call.core;
-    if (this.#phase !== "waiting" || machine.access.mode !== "on") return;
-    const { need, waits } = this.#source;
-    const permissions = permissionsOf(machine.state, this.caller);
-    const refusal = "kind" in permissions ? permissions : permissions.name(need, this.queue);
+    const refusal = this.#phase === "waiting" ? this.#denial() : null;
     if (refusal === null) return;
-    waits.leave(this);
+    this.#source.waits.leave(this);
     this.#refuse(refusal);
+  }
+
+  #denial(): Refusal | null {
+    const { machine } = this.#call.core;
+    if (machine.access.mode !== "on") return null;
+    const permissions = permissionsOf(machine.state, this.caller);
+    return "kind" in permissions ? permissions : permissions.name(this.#source.need, this.queue);
   }
 
   #refuse(refusal: Refusal): void {
@@ -260,7 +265,7 @@ export class WaitingClaim<Name extends ClaimOperation>
   #propose(share: number): void {
     const { core, context, connection, operation } = this.#call;
     const { lease, ttlMs = 0 } = this.#params;
-    if (this.#giveWay()) return;
+    if (this.#failAtObstacle() || this.#giveWay()) return;
     this.#givesWaySinceMs = null;
     this.#phase = "claiming";
     this.#proposedMs = core.time.nowMs();
@@ -276,6 +281,14 @@ export class WaitingClaim<Name extends ClaimOperation>
       this,
     );
     if (refused !== null) this.failed(refused);
+  }
+
+  /** A caller without permission must not learn of the obstacle, so the log rejects that claim. */
+  #failAtObstacle(): boolean {
+    const obstacle = this.#source.obstacle?.() ?? null;
+    if (obstacle === null || this.#denial() !== null) return false;
+    this.failed(obstacle);
+    return true;
   }
 
   /** Begins a short wait instead of a claim, if the source asks for that. */

@@ -34,6 +34,27 @@ export const holdMatters = ({ restore, sequences }: ReadonlyState): boolean =>
 export const isExpirySuspended = (state: ReadonlyState): boolean =>
   holdMatters(state) && state.entryFormat >= SINCE.noExpiryInHold;
 
+/**
+ * An earlier format cannot suspend the expiry, so the nodes keep such a queue's items from dying:
+ * they propose no claim. This starts before the hold matters, because an item that makes the first
+ * request for a number may be in its last attempt.
+ */
+export const waitsForRelease = (state: ReadonlyState, queue: string): boolean =>
+  holdsQueues(state) && state.workQueues.get(queue)?.settings.keepDeadMs !== undefined;
+
+const holdsQueues = ({ restore, entryFormat }: ReadonlyState): boolean =>
+  restore?.holdsSequences === true && entryFormat < SINCE.noExpiryInHold;
+
+/** Counts the queues that wait for the release, and whose workers would otherwise have items. */
+export function countHeldQueues(state: ReadonlyState): number {
+  if (!holdsQueues(state)) return 0;
+  const { workQueues } = state;
+  return workQueues.records
+    .values("", null)
+    .filter(({ name }) => waitsForRelease(state, name) && workQueues.get(name)?.counts.ready)
+    .length;
+}
+
 /** The number of held sequences that are in the copy or have been requested since. */
 export const countHeldSequences = ({ restore, sequences }: ReadonlyState): number =>
   restore?.holdsSequences === true ? sequences.unsetCount : 0;
