@@ -295,6 +295,7 @@ export const SUITES = [
     about: "the Helm chart, Kubernetes, HAProxy, the alerts and GitHub's workflows",
     files: ["test/deploy/", "test/etcd/kubernetes.", ...e2e("chart.", "kits.", "proxy.")],
     needs: [
+      "git-history",
       "helm",
       "kubectl",
       "kube-apiserver",

@@ -177,6 +177,10 @@ describe("the chart", () => {
     expect([jobsOf("allowNewCluster=false"), jobsOf("restore=true")]).toEqual([[], []]);
   });
 
+  test("renders no record for tools that cannot see whether the record exists", () => {
+    expect(render("allowNewCluster=false")).not.toContain("helm.sh/hook");
+  });
+
   test("has a counterpart of allowNewCluster=false in the kustomization", () => {
     const copy = mkdtempSync(join(tmpdir(), "holdfast-manifests-"));
     onTestFinished(() => rmSync(copy, { recursive: true }));

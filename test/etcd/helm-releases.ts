@@ -2,8 +2,12 @@
  * Installs and upgrades the Helm chart with a real API server. No controller runs, so the tests
  * create the volume claims that the StatefulSet controller would create.
  */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { RELEASES } from "../../scripts/test/peer-releases.js";
 import { pathOf } from "../../scripts/test/programs.js";
 import {
   CHART,
@@ -34,6 +38,16 @@ const OPTIONAL = [
 /** The API server validates the objects anyway, and downloading its schemas costs seconds of CPU. */
 const UPGRADE = ["upgrade", "--install", "holdfast", CHART, "--disable-openapi-validation"];
 
+/** Returns the directory of an earlier release's chart, which is taken from the git history. */
+function releasedChart(version: string): string {
+  const directory = mkdtempSync(join(tmpdir(), "holdfast-chart-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const commit = RELEASES.find(release => release.version === version)?.commit;
+  const input = execFileSync("git", ["archive", `${commit}:deploy/helm/holdfast`], { cwd: ROOT });
+  execFileSync("tar", ["-xf", "-"], { cwd: directory, input });
+  return directory;
+}
+
 async function namespaceIn(server: ApiServer, name: string) {
   const labels = { "pod-security.kubernetes.io/warn": "restricted" };
   await server.ask("POST", "/api/v1/namespaces", { metadata: { name, labels } });
@@ -49,6 +63,8 @@ async function namespaceIn(server: ApiServer, name: string) {
   });
   const env = { KUBECONFIG: join(CHART, "no-such-file") };
   const helm = (...args: string[]) => output(pathOf("helm"), [...args, ...flags, "-n", name], env);
+  const kubectl = (...args: string[]) =>
+    output(pathOf("kubectl"), [...args, ...server.flags, "-n", name], env);
   const list = async (kind: string, path: string): Promise<Manifest[]> => {
     const { items = [] } = (await server.ask("GET", path)).body;
     return items.map(item => ({ ...item, kind }) as unknown as Manifest);
@@ -64,14 +80,19 @@ async function namespaceIn(server: ApiServer, name: string) {
         ...(await list("ConfigMap", `${base}/configmaps`)),
       ]),
     upgrade: (values: string, ...more: string[]) => helm(...UPGRADE, `--set=${values}`, ...more),
-    kubectl: (...args: string[]) =>
-      output(pathOf("kubectl"), [...args, ...server.flags, "-n", name], env),
+    kubectl,
     async claim(...ordinals: number[]) {
       const spec = { accessModes: ["ReadWriteOnce"], resources: { requests: { storage: "10Gi" } } };
       for (const at of ordinals) {
         const claim = { metadata: { name: `data-holdfast-${at}` }, spec };
         await server.ask("POST", `${base}/persistentvolumeclaims`, claim);
       }
+    },
+    async deleteClaims() {
+      const claims = [0, 1, 2].map(at => `pvc/data-holdfast-${at}`);
+      await kubectl("delete", "--wait=false", ...claims);
+      // No controller runs that would remove the finalizers of the claims.
+      await kubectl("patch", ...claims, "--type=merge", '--patch={"metadata":{"finalizers":null}}');
     },
     /** Reports which pods are ready, as the kubelets and the controller would. */
     async report(...ready: boolean[]) {
@@ -152,36 +173,73 @@ export function describeHelmReleases(server: () => ApiServer): void {
       await report(false, false, false);
       await upgrade("");
       expect(await jobs()).toEqual([]);
+      // A hook would delete the record before it creates the record again.
+      expect(await helm("get", "hooks", "holdfast")).not.toContain("ConfigMap");
       await helm("rollback", "holdfast", "2");
       expect(await initialState()).toBe("existing");
       await helm("uninstall", "holdfast");
-      // No controller runs that would remove the finalizers of the claims.
-      const unprotected = '{"metadata":{"finalizers":null}}';
-      const claims = [0, 1, 2].map(at => `pvc/data-holdfast-${at}`);
-      await kubectl("delete", "--wait=false", ...claims);
-      await kubectl("patch", ...claims, "--type=merge", `--patch=${unprotected}`);
+      expect(await upgrade("")).toContain("delete configmap holdfast-formed");
+      expect([await initialState(), await jobs()]).toEqual(["existing", []]);
+
+      await helm("uninstall", "holdfast");
+      await release.deleteClaims();
+      await expect(upgrade("")).rejects.toThrow(/Restore on.*delete configmap holdfast-formed/s);
+      expect(await upgrade("restore=true")).toContain("NOT RUNNING");
+      await helm("uninstall", "holdfast");
+      await kubectl("delete", "configmap", "holdfast-formed");
       await upgrade("");
       expect([await initialState(), (await jobs()).length]).toEqual(["new", 1]);
     });
 
-    test("protects a running cluster without a record at its next upgrade", async () => {
-      const { upgrade, helm, kubectl, report, initialState, jobs } = await namespaceIn(
-        server(),
-        "older",
-      );
-      expect(await upgrade("recordFormation=false")).toContain("allowNewCluster=false");
+    test("creates no cluster after an installation for a restore has lost its volumes", async () => {
+      const { upgrade, kubectl, initialState } = await namespaceIn(server(), "unrestored");
+      await upgrade("restore=true");
+      await kubectl("delete", "statefulset/holdfast");
+      await upgrade("restore=false");
+      expect(await initialState()).toBe("existing");
+    });
+
+    test("protects a running cluster without a Job from its next upgrade on", async () => {
+      const { upgrade, helm, kubectl, claim, deleteClaims, report, initialState } =
+        await namespaceIn(server(), "jobless");
+      const jobless = "recordFormation=false";
+      await upgrade("");
+      await claim(0, 1, 2);
       await report(true, true, false);
-      await upgrade("recordFormation=false");
+      expect(await upgrade(jobless)).toContain("allowNewCluster=false");
       expect(await initialState()).toBe("new");
       await report(true, true, true);
-      await upgrade("recordFormation=true");
-      expect([await initialState(), await jobs()]).toEqual(["existing", []]);
+      await upgrade(jobless);
+      await helm("rollback", "holdfast", "1");
+      expect(await initialState()).toBe("existing");
+      await deleteClaims();
       await kubectl("delete", "statefulset/holdfast");
-      await upgrade("");
+      await upgrade(jobless);
       expect(await initialState()).toBe("existing");
       await helm("uninstall", "holdfast");
+      await expect(upgrade(jobless)).rejects.toThrow("delete configmap holdfast-formed");
+    });
+
+    test.each([
+      ["an upgrade", true],
+      ["the Job", false],
+    ])("keeps a record of %s across a rollback to the chart of 0.12.0", async (_, isReady) => {
+      const release = await namespaceIn(server(), `rollback-${isReady}`);
+      const { upgrade, helm, claim, report, initialState, jobs } = release;
+      await helm("install", "holdfast", releasedChart("0.12.0"), "--disable-openapi-validation");
+      await claim(0, 1, 2);
+      await report(true, true, isReady);
       await upgrade("");
+      await report(true, true, true);
+      if (isReady) expect(await jobs()).toEqual([]);
+      else expect(await (await release.startJob()).exited).toBe(0);
+      expect(await initialState()).toBe("existing");
+      await helm("rollback", "holdfast", "1");
+      // The old pod template does not read the record, so the manual has a step after the rollback.
       expect(await initialState()).toBe("new");
+      await report(false, false, false);
+      await upgrade("image.tag=0.12.0", "--reuse-values");
+      expect([await initialState(), await jobs()]).toEqual(["existing", []]);
     });
 
     test("rejects a rolling update that would stop a second pod, but allows repairs", async () => {

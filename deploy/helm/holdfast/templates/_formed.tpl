@@ -1,3 +1,9 @@
+{{/* Returns a non-empty string if the installed record says that the cluster has formed. */}}
+{{- define "holdfast.hasFormed" -}}
+{{- $name := printf "%s-formed" (include "holdfast.name" .) -}}
+{{- dig "data" "state" "" (lookup "v1" "ConfigMap" .Release.Namespace $name) -}}
+{{- end -}}
+
 {{/*
 The pod that records the cluster's formation. It waits until all pods are ready, because an initial
 member that has not received its first log entry cannot restart with the state `existing`.
@@ -26,7 +32,7 @@ spec:
           async function call(method, path, body) {
             const headers = {
               authorization: `Bearer ${readFileSync("/etc/holdfast/api/token", "utf8")}`,
-              "content-type": "application/merge-patch+json",
+              "content-type": "application/apply-patch+yaml",
             };
             const signal = AbortSignal.timeout(10000);
             const response = await fetch(origin + path, { method, headers, body, signal });
@@ -37,8 +43,12 @@ spec:
             const set = await call("GET", `/apis/apps/v1/${namespace}/statefulsets/{{ $name }}`);
             if (!(set.status.readyReplicas >= Math.max(1, set.spec.replicas)))
               throw new Error("not all pods are ready");
-            const patch = JSON.stringify({ data: { state: "existing" } });
-            await call("PATCH", `/api/v1/${namespace}/configmaps/{{ $name }}-formed`, patch);
+            const name = "{{ $name }}-formed";
+            const metadata = { name, labels: { "app.kubernetes.io/name": name } };
+            const map = { apiVersion: "v1", kind: "ConfigMap", metadata, data: { state: "existing" } };
+            // Unlike a POST, a server-side apply can create an object under a Role for one name.
+            const path = `/api/v1/${namespace}/configmaps/${name}?fieldManager=holdfast`;
+            await call("PATCH", path, JSON.stringify(map));
           }
           for (let shown = ""; ; await setTimeout(1000)) {
             const error = await record().catch(error => error);

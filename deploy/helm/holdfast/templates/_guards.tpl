@@ -46,7 +46,7 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, which the
 {{- range $at := until 10 -}}
   {{- if lookup "v1" "PersistentVolumeClaim" $namespace (printf "data-%s-%d" $name $at) }}{{ $volumes = add1 $at }}{{ end -}}
 {{- end -}}
-{{- /* The record outlives the release, but it is obsolete once the volumes are gone. */ -}}
+{{- /* The record of the members outlives the release, but it is obsolete once the volumes are gone. */ -}}
 {{- $stored := dig "data" dict (lookup "v1" "ConfigMap" $namespace (printf "%s-members" $name)) -}}
 {{- $record := ternary $stored dict (not (empty (or $set $volumes))) -}}
 {{- if $set }}{{ include "holdfast.checkStatefulSet" (dict "root" . "set" $set) }}{{ end -}}
@@ -65,10 +65,13 @@ pods with empty volumes. `lookup` finds nothing under `helm template`, which the
 {{- /* If a restore fails, its empty volumes must not become a new cluster. */ -}}
 {{- $exists := or .Values.membershipChange .Values.restore (eq (toString .Values.allowNewCluster) "false") -}}
 {{- /* Only an installation can start afresh, even if the volumes and the StatefulSet are gone. */ -}}
-{{- $states := list (get (ternary $stored $record .Release.IsUpgrade) "state") -}}
-{{- $states = append $states (dig "data" "state" "" (lookup "v1" "ConfigMap" $namespace (printf "%s-formed" $name))) -}}
+{{- $state := get (ternary $stored $record .Release.IsUpgrade) "state" -}}
+{{- $hasFormed := include "holdfast.hasFormed" . -}}
+{{- if and $hasFormed .Release.IsInstall (not (or $exists $volumes)) -}}
+  {{- fail (printf "a cluster has run under this name, but its volumes are gone, and an empty cluster would reissue its fencing tokens and sequence numbers. To recover the data, follow \"Restore on Kubernetes\" in docs/operating/backup.md. To start over with an empty cluster, run the following command, and then repeat this command.\n  kubectl --namespace %s delete configmap %s-formed" $namespace $name) -}}
+{{- end -}}
 {{- $isReady := ge (int (dig "status" "readyReplicas" 0 $set)) (int (max 1 (dig "spec" "replicas" 0 $set))) -}}
-{{- if or $exists $isReady (has "existing" $states) }}existing{{ else }}new{{ end -}}
+{{- if or $exists $isReady $hasFormed (eq $state "existing") }}existing{{ else }}new{{ end -}}
 {{- end -}}
 
 {{/* Sizes are compared in bytes, because the API server rewrites 1024Gi as 1Ti. */}}

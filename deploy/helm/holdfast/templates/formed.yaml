@@ -1,20 +1,27 @@
 {{- /*
 Records that the cluster has formed, so that pods with empty volumes cannot form a second cluster.
 
+The record is the ConfigMap NAME-formed. A Job or a hook creates it, and it is in no release's
+manifest, so an uninstall, a rollback or a sync by Argo CD neither deletes nor resets it. With
+`resource-policy: keep` instead, Helm 3 could not roll back from a revision without the ConfigMap.
+
 The Job is an ordinary object, and no hook. A hook would make `helm install` fail if the pods need
-longer than its timeout, and `--no-hooks` would skip it. The record has a ConfigMap of its own,
-whose data no manifest contains, so that a rollback or a sync by Argo CD does not reset it.
+longer than its timeout, and `--no-hooks` would skip it.
 */ -}}
-{{- if ne (toString .Values.recordFormation) "false" -}}
 {{- $name := printf "%s-formed" (include "holdfast.name" .) -}}
+{{- if eq (include "holdfast.checkedState" .) "existing" -}}
+{{- /* Helm deletes and recreates a hook's object, so an existing record must not be rendered. */ -}}
+{{- if and .Release.IsUpgrade (not (include "holdfast.hasFormed" .)) -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
   labels: { app.kubernetes.io/name: {{ $name }} }
-{{- if eq (include "holdfast.checkedState" .) "new" }}
-{{- $pod := include "holdfast.formedPod" . }}
----
+  annotations: { helm.sh/hook: pre-upgrade }
+data: { state: existing }
+{{- end }}
+{{- else if ne (toString .Values.recordFormation) "false" -}}
+{{- $pod := include "holdfast.formedPod" . -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -34,7 +41,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     resourceNames: [{{ $name }}]
-    verbs: [patch]
+    verbs: [create, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -57,5 +64,4 @@ spec:
   backoffLimit: 1000
   template:
     {{- $pod | nindent 4 }}
-{{- end }}
 {{- end }}
