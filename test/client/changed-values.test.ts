@@ -1,4 +1,5 @@
 /** The default codec delivers what was pushed, or rejects the push. */
+import { readFileSync } from "node:fs";
 import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -59,7 +60,7 @@ test("a value that loses no data is stored as JSON.stringify stores it", () => {
   class Filter {}
   const values = [
     [{}, [], Object.create(null), runInNewContext("({ at: new Date(0) })"), Object(1), null],
-    { at: new Date(0), absent: undefined, list: [undefined], large: 1e21, small: 0.1 + 0.2 },
+    { at: new Date(0), absent: undefined, large: 1e21, small: 0.1 + 0.2 },
     [new Order(), new Filter(), new URL("http://a/"), Buffer.from("a")],
     Object.assign(new Set([1]), { toJSON: () => [1] }),
   ];
@@ -72,17 +73,104 @@ test.for<[string, unknown]>([
   ["Error", Object.assign(new Error("a"), { code: "ENOENT" })],
   ["Headers", new Headers({ a: "1" })],
   ["Uint8Array", new Uint8Array(1)],
-  ["RegExp", /a/],
-  ["Promise", Promise.resolve()],
+  ["RegExp", Object.assign(/a/, { name: "a" })],
+  ["ArrayBuffer", Object.assign(new ArrayBuffer(1), { name: "a" })],
+  ["Promise", Object.assign(Promise.resolve(), { name: "a" })],
   ["Secret", new (class Secrets extends Secret {})()],
   ["invalid Date", new Date("a")],
   ["NaN", Number.NaN],
+  ["Infinity", Object(Number.POSITIVE_INFINITY)],
   ["-Infinity", Number.NEGATIVE_INFINITY],
   ["function", () => 1],
   ["symbol", Symbol("a")],
 ])("a value that contains %s is rejected", ([kind, part]) => {
   expect(() => toJson([{ field: part }])).toThrow(new RegExp(`${kind}.* in "field"`));
   expect(() => toJson([part])).toThrow(kind);
+});
+
+test.for<[string, unknown[]]>([
+  ["undefined", [1, undefined]],
+  ["a hole", new Array(1)],
+  ["an object whose toJSON returns undefined", [{ toJSON() {} }]],
+])("an array that contains %s is rejected", ([, list]) => {
+  expect(() => toJson({ list })).toThrow(/undefined array element.*use null/);
+});
+
+test("a boxed number does not take the place of a large integer", () => {
+  expect(fromJson(toJson([Object(2 ** 53), 2n ** 60n]))).toEqual([2 ** 53, 2n ** 60n]);
+});
+
+/** The classes are text, so that the compiler of the tests cannot rewrite them. */
+const instanceOf = (source: string): object => new (runInNewContext(`(${source})`))();
+
+test.for([
+  "class Order { id = 1; #amount = 5; get amount() { return this.#amount; } }",
+  "class Order{#t;id=1;add(t){this.#t=t}}",
+  "class Order {\n id = 1\n /** Cents. */ #größe // Optional.\n static of = a => a.#größe }",
+  "class Order extends (class { #a = 5; a() { return this.#a; } }) { id = 1; }",
+  "class Order extends Array { #total = 5; total() { return this.#total; } }",
+])("an instance with private fields is rejected unless it has toJSON: %s", source => {
+  const order = instanceOf(source);
+  expect(() => toJson({ order })).toThrow(/private fields of Order in "order";.* toJSON/);
+  expect(toJson(Object.assign(order, { toJSON: () => 5 }))).toBe("5");
+});
+
+test("an array of another realm or of a subclass is accepted", () => {
+  expect(toJson(runInNewContext("[1]"))).toBe("[1]");
+  expect(toJson(instanceOf("class Rows extends Array { first() { return this[0]; } }"))).toBe("[]");
+});
+
+test.for<[string, string, boolean]>([
+  ["a field from tsc", "_Order_amount.set(this, 5)", true],
+  ["a minified field from tsc", 'r(this,n,"f")', true],
+  ["a field from esbuild", "__privateAdd(this, _amount)", true],
+  ["a field from Babel", "_classPrivateFieldInitSpec(this, _amount, 5)", true],
+  ["a field from SWC", "_class_private_field_init(this, _amount, { value: 5 })", true],
+  ["a method from tsc", '_Order_instances.add(this); get(this, _Order_instances, "m", f)', false],
+  ["a method from esbuild", "__privateAdd(this, _Order_instances)", false],
+  ["another call of set", 'Reflect.set(this, "id", 1); _.set(this, "id", 1)', false],
+])("compiled private members are told apart: %s", ([, code, isField]) => {
+  const order = instanceOf(`class Order { id = 1; unused() { ${code}; } }`);
+  if (isField) expect(() => toJson(order)).toThrow("private fields of Order");
+  else expect(toJson(order)).toBe('{"id":1}');
+});
+
+test.for([
+  "get twice() { return this.id * 2; } describe() { return 'order #' + this.id; }",
+  "#twice() { return this.id * 2; } get #half() { return 0.5; } a() { this.#twice(this.#half); }",
+  "static #count = 0; static next() { return this.#count++; }",
+  "css() { return `a { color:\n #fff; }`; }",
+  "\n// #amount = 5;\n// get amount() { return this.#amount; }\n",
+])("an instance without private fields is accepted: %s", members => {
+  expect(toJson(instanceOf(`class Order { id = 1; ${members} }`))).toBe('{"id":1}');
+});
+
+const NUMBERS: { json: string; double: string | null }[] = JSON.parse(
+  readFileSync(new URL("../../clients/conformance/numbers.json", import.meta.url), "utf8"),
+);
+
+test.for(NUMBERS)("the number $json is decoded as $double", ({ json, double }) => {
+  const nested = `{"s": "\\"1e400", "a": [${json}]}`;
+  if (double === null)
+    for (const text of [json, nested]) expect(() => fromJson(text)).toThrow("does not fit");
+  else expect(fromJson(nested)).toEqual({ s: '"1e400', a: [Number(double)] });
+});
+
+test("every printed form of a double is decoded as that double", () => {
+  const doubles = fc.double({ min: 2 ** 53, max: 1e308, noNaN: true });
+  fc.assert(
+    fc.property(doubles, fc.integer({ min: 16, max: 100 }), (double, digits) => {
+      const forms = [double.toExponential(), double.toExponential(digits), `${BigInt(double)}.0`];
+      for (const form of forms) expect(fromJson(form)).toBe(double);
+    }),
+  );
+});
+
+test("a number with a million digits is checked, and shortened in the error", () => {
+  const zeros = "0".repeat(1_000_000);
+  for (const rest of [`.${zeros}`, `${zeros}e-1000000`, `e${zeros}`, `e1${zeros}`])
+    expect(() => fromJson(`9007199254740993${rest}`)).toThrow(/^.{1,200}$/);
+  expect(fromJson(`9007199254740993.${zeros}1`)).toBe(9007199254740994);
 });
 
 test("a rejected value keeps its whole batch out of the queue", async () => {

@@ -7,19 +7,24 @@
  */
 import { withoutMark } from "holdfast-protocol";
 import { invalid } from "../arguments.js";
+import { hasPrivateFields } from "./private-fields.js";
 
-/** Every integer with fewer digits is exact as a number. */
-const MANY_DIGITS = /\d{16}/;
-const LONG_INTEGER = /^-?\d{16,}$/;
+const INTEGER = /^-?\d+$/;
+const NUMBER_PARTS = /(\d+)\.?(\d*)[eE]?(.*)/;
+/** A double preserves every number with at most this many digits, so no bigint is needed. */
+const SAFE_DIGITS = 15;
 const STRINGS_AND_NUMBERS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /** Stands for a rewritten number. It is unambiguous, because this number is itself rewritten. */
 const PLACEHOLDER = 2 ** 53;
 /** A deeper value may contain a cycle, which `JSON.stringify` reports. */
 const MAX_QUICK_DEPTH = 64;
 /** JSON omits the contents of these types, even if they have further properties. */
-const HIDING_TAGS = new Set(["Error", "Map", "Set"]);
+const HIDING_TAGS = new Set(["ArrayBuffer", "Error", "Map", "Promise", "RegExp", "Set"]);
+const CONVERT = "convert it to arrays, plain objects, strings or finite numbers";
+const ADD_TO_JSON = "give the class a toJSON method, or convert the value to a plain object";
 
 type Parts = Record<string, unknown>;
+type Loss = readonly [lost: string, advice?: string];
 
 /** Encodes `value`. Throws `INVALID_PARAMETER` if JSON would lose a part of it. */
 export function toJson(value: unknown): string {
@@ -28,17 +33,65 @@ export function toJson(value: unknown): string {
   return text;
 }
 
-/** Decodes `json`, with a bigint for each integer beyond ±(2^53 − 1). Throws `SyntaxError`. */
+/**
+ * Decodes `json`, with a bigint for each integer beyond ±(2^53 − 1). Throws `SyntaxError`, or
+ * `RangeError` for any other number that overflows, or that is whole and would be rounded.
+ */
 export function fromJson(json: string): unknown {
   const text = withoutMark(json);
   const value: unknown = JSON.parse(text);
-  if (!MANY_DIGITS.test(text) || !text.match(STRINGS_AND_NUMBERS)?.some(isUnsafe)) return value;
-  const quoted = text.replace(STRINGS_AND_NUMBERS, one => (isUnsafe(one) ? `"${one}"` : one));
-  return withBigInts(value, JSON.parse(quoted));
+  if (!hasLargeNumber(value)) return value;
+  const quoted = text.replace(STRINGS_AND_NUMBERS, token => {
+    if (token.startsWith('"') || !isLarge(Number(token))) return token;
+    if (INTEGER.test(token)) return `"${token}"`;
+    if (fitsDouble(token)) return token;
+    const advice = "push it as a plain integer or a string, or give the queue a codec";
+    const shown = token.length > 40 ? `${token.slice(0, 40)}...` : token;
+    throw new RangeError(`the number ${shown} does not fit a 64-bit float; ${advice}`);
+  });
+  return quoted === text ? value : withBigInts(value, JSON.parse(quoted));
 }
 
-const isUnsafe = (token: string): boolean =>
-  LONG_INTEGER.test(token) && !Number.isSafeInteger(Number(token));
+const isLarge = (number: number): boolean => Math.abs(number) > Number.MAX_SAFE_INTEGER;
+
+/** Uses no recursion, because `JSON.parse` accepts any depth. */
+function hasLargeNumber(value: unknown): boolean {
+  const pending: object[] = [];
+  if (checkPart(value, pending)) return true;
+  for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
+    if (Array.isArray(next)) {
+      for (let i = 0; i < next.length; i++) if (checkPart(next[i], pending)) return true;
+    } else {
+      for (const name in next) if (checkPart((next as Parts)[name], pending)) return true;
+    }
+  }
+  return false;
+}
+
+/** Returns whether `part` is a large number. Adds an object or array to `pending`. */
+function checkPart(part: unknown, pending: object[]): boolean {
+  if (typeof part === "number") return isLarge(part);
+  if (typeof part === "object" && part !== null) pending.push(part);
+  return false;
+}
+
+/**
+ * Returns whether a large number has a fraction, or differs from its double by less than one unit
+ * of its last digit, as every printed double does. A finite double limits each bigint to 309 digits.
+ */
+function fitsDouble(token: string): boolean {
+  const double = Math.abs(Number(token));
+  if (!Number.isFinite(double)) return false;
+  const [, whole = "", fraction = "", exponent = ""] = NUMBER_PARTS.exec(token) ?? [];
+  const digits = (whole + fraction).replace(/^0+/, "");
+  if (digits.length <= SAFE_DIGITS) return true;
+  const scale = Number(exponent) - fraction.length;
+  const end = digits.length + Math.min(scale, 0);
+  if (/[1-9]/.test(digits.slice(end))) return true;
+  const unit = 10n ** BigInt(Math.max(scale, 0));
+  const error = BigInt(digits.slice(0, end)) * unit - BigInt(double);
+  return -unit < error && error < unit;
+}
 
 /** `quoted` equals `value`, except that it contains the exact digits of each rounded number. */
 function withBigInts(value: unknown, quoted: unknown): unknown {
@@ -58,10 +111,11 @@ function isOrdinary(value: unknown, depth: number): boolean {
   const { toJSON } = value as Parts;
   if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && !isInvalidDate(value);
   if (Array.isArray(value)) {
-    for (const part of value) if (!isOrdinary(part, depth + 1)) return false;
-    return true;
+    for (const part of value) if (part === undefined || !isOrdinary(part, depth + 1)) return false;
+    return value.constructor === Array;
   }
-  if (hidesData(value)) return false;
+  if (!isPlain(value) && (hidesData(value) || hasPrivateFields(value) || isBoxedNumber(value)))
+    return false;
   for (const name in value) if (!isOrdinary((value as Parts)[name], depth + 1)) return false;
   return true;
 }
@@ -69,11 +123,12 @@ function isOrdinary(value: unknown, depth: number): boolean {
 function checkedJson(value: unknown): string | undefined {
   const numbers: string[] = [];
   // `part` is the result of `toJSON` if the original has that method.
-  const text = JSON.stringify(value, function (this: Parts, name: string, part: unknown) {
-    const lost = lostKind(this, name, part);
-    if (lost !== null) {
+  const text = JSON.stringify(value, function (this: Parts, name: string, given: unknown) {
+    const part = isBoxedNumber(given) ? Number(given) : given;
+    const loss = lossOf(this, name, part);
+    if (loss !== null) {
+      const [lost, advice = CONVERT] = loss;
       const where = name === "" ? "" : ` in ${JSON.stringify(name)}`;
-      const advice = "convert it to arrays, plain objects, strings or finite numbers";
       throw invalid("value", `serialisable as JSON, which cannot store ${lost}${where}; ${advice}`);
     }
     if (typeof part === "bigint") numbers.push(String(part));
@@ -89,26 +144,29 @@ function checkedJson(value: unknown): string | undefined {
   );
 }
 
-/** Names the kind of `part`, which is `holder[name]`, if JSON would lose it. */
-function lostKind(holder: Parts, name: string, part: unknown): string | null {
-  if (typeof part === "number") return Number.isFinite(part) ? null : String(part);
-  if (typeof part === "symbol") return "a symbol";
+/** Describes what JSON would lose of `part`, which is `holder[name]`. */
+function lossOf(holder: Parts, name: string, part: unknown): Loss | null {
+  if (typeof part === "number") return Number.isFinite(part) ? null : [String(part)];
+  if (typeof part === "symbol") return ["a symbol"];
   // A function in an instance of a class is a bound method, and no data.
   if (typeof part === "function")
-    return isPlain(holder) || Array.isArray(holder) ? "a function" : null;
-  if (part === null) return isInvalidDate(holder[name]) ? "an invalid Date" : null;
-  if (typeof part !== "object" || Array.isArray(part) || !hidesData(part)) return null;
-  return `the ${part.constructor?.name || tagOf(part)}`;
+    return isPlain(holder) || Array.isArray(holder) ? ["a function"] : null;
+  // An omitted property is read as undefined, but an element would be read as null.
+  if (part === undefined && Array.isArray(holder))
+    return ["an undefined array element", "remove the element, or use null"];
+  if (part === null) return isInvalidDate(holder[name]) ? ["an invalid Date"] : null;
+  if (typeof part !== "object" || isPlain(part)) return null;
+  if (hasPrivateFields(part)) return [`the private fields of ${classOf(part)}`, ADD_TO_JSON];
+  return !Array.isArray(part) && hidesData(part) ? [`the ${classOf(part)}`] : null;
 }
 
-/** Returns whether the data of an object is not in its enumerable properties. */
+/** Returns whether the data of an instance is not in its enumerable properties. */
 function hidesData(value: object): boolean {
-  if (isPlain(value)) return false;
   const tag = tagOf(value);
   if (HIDING_TAGS.has(tag) || ArrayBuffer.isView(value)) return true;
   if (Object.keys(value).length > 0) return false;
   // JSON stores the primitive within these objects.
-  if (tag === "Number" || tag === "Boolean" || tag === "String") return false;
+  if (tag === "Boolean" || tag === "String") return false;
   // Private state needs a method or a getter. A class that has none only declares optional fields.
   for (let type = Object.getPrototypeOf(value); !isRoot(type); type = Object.getPrototypeOf(type))
     if (Reflect.ownKeys(type).some(name => name !== "constructor")) return true;
@@ -117,6 +175,10 @@ function hidesData(value: object): boolean {
 
 const isInvalidDate = (value: unknown): boolean =>
   typeof value === "object" && Number.isNaN((value as Partial<Date> | null)?.getTime?.());
+
+const isBoxedNumber = (value: unknown): boolean => value instanceof Number;
+
+const classOf = (value: object): string => value.constructor?.name || tagOf(value);
 
 const tagOf = (value: object): string => Object.prototype.toString.call(value).slice(8, -1);
 
