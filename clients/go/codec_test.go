@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"math/big"
+	"os"
 	"reflect"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -88,6 +90,98 @@ func TestDecodeKeepsLargeIntegersAndNoOtherNumberChangesItsType(t *testing.T) {
 	}
 	huge := strings.Repeat("7", 30)
 	wantEqual(t, "30 digits", must(decodeJSON[any]([]byte(huge))), any(json.Number(huge)))
+}
+
+// withTag returns a struct whose unexported field has a tag, which go vet rejects in source code.
+func withTag(tag reflect.StructTag, amount int) any {
+	value := reflect.ValueOf(struct{ ID, amount int }{1, amount})
+	fields := reflect.VisibleFields(value.Type())
+	fields[1].Tag = tag
+	return value.Convert(reflect.StructOf(fields)).Interface()
+}
+
+func TestEncodeRejectsDataInAnUnexportedFieldWithAJSONName(t *testing.T) {
+	type holder struct{ Any any }
+	type attributes map[int]any
+	order := withTag(`json:"amount,omitempty"`, 5)
+	for _, value := range []any{
+		order, &order, []any{1, order}, map[string]any{"a": order, "b": 1}, map[int]holder{1: {order}},
+		struct{ holder }{holder{order}},
+	} {
+		if _, err := encodeJSON(value); err == nil || !strings.Contains(err.Error(), "field amount") {
+			t.Errorf("the error for %#v is %v, want one about the field amount", value, err)
+		}
+	}
+	type shadowed struct {
+		*treeNode
+		ParentID int `json:"parent"`
+	}
+	cycle := &treeNode{}
+	cycle.Parent = cycle
+	for _, value := range []any{
+		withTag(`json:"amount"`, 0), withTag(``, 5), withTag(`json:"-"`, 5),
+		withTag(`json:",omitempty"`, 5), withTag(`db:"amount"`, 5), shadowed{cycle, 1},
+		struct {
+			attributes
+			ID int
+		}{attributes{1: order}, 1},
+		struct {
+			holder `json:"named"`
+		}{holder{1}},
+	} {
+		if _, err := encodeJSON(value); err != nil {
+			t.Errorf("a %T is rejected: %v", value, err)
+		}
+	}
+}
+
+func TestDecodeMatchesThePublishedNumbers(t *testing.T) {
+	file, err := os.ReadFile("../conformance/numbers.json")
+	if err != nil {
+		t.Skip("the module is not inside the Holdfast repository")
+	}
+	var vectors []struct{ JSON, Double string }
+	if check(json.Unmarshal(file, &vectors)); len(vectors) == 0 {
+		t.Fatal("there are no vectors")
+	}
+	for _, v := range vectors {
+		data := []byte(`{"s": "\"1e400", "a": [` + v.JSON + `]}`)
+		untyped, untypedErr := decodeJSON[struct{ A []any }](data)
+		typed, typedErr := decodeJSON[float64]([]byte(v.JSON))
+		wantEqual(t, "whether "+v.JSON+" fails in an any", untypedErr != nil, v.Double == "")
+		wantEqual(t, "whether "+v.JSON+" fails in a float64", typedErr != nil, v.Double == "")
+		if v.Double != "" {
+			want := must(strconv.ParseFloat(v.Double, 64))
+			wantEqual(t, v.JSON+" in an any", untyped.A[0], any(want))
+			wantEqual(t, v.JSON+" in a float64", typed, want)
+		}
+	}
+}
+
+func TestDecodeFailsOnlyIfAFloatWouldRoundTheNumber(t *testing.T) {
+	type order struct {
+		ID    int64
+		Text  json.Number
+		Float float64
+	}
+	zeros := strings.Repeat("0", 500_000)
+	for _, one := range []struct {
+		fields  string
+		isValid bool
+	}{
+		{`"Float": 9007199254740993`, false},
+		{`"Float": 1790123456789012500`, true}, // as encoding/json writes 1790123456789012480
+		{`"Float": 9007199254740992, "ID": 9007199254740993`, true},
+		{`"Float": 1e23, "Text": 9007199254740993.0, "Unknown": [9007199254740993.0, 1e400]`, true},
+		{`"Float": 9007199254740993.` + zeros, false},
+		{`"Float": 9007199254740993` + zeros + `e-500000`, false},
+		{`"Float": 0.5` + zeros, true},
+	} {
+		_, err := decodeJSON[order]([]byte("{" + one.fields + "}"))
+		if (err == nil) != one.isValid {
+			t.Errorf("the error for %.80s is %v", one.fields, err)
+		}
+	}
 }
 
 func TestDecodeRejectsTextThatIsNotUnicode(t *testing.T) {

@@ -7,18 +7,25 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
+	"math/big"
 	"reflect"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
 // This file converts queue items and service instances. It fails where encoding/json would silently
-// lose data. Only a value whose JSON hints at a loss is inspected with reflection.
+// lose data. Only a value that hints at a loss is inspected in full.
 
-const maxExactInteger = 1<<53 - 1
+const (
+	maxExactInteger = 1<<53 - 1
+	maxQuickDepth   = 64  // A deeper value may have a cycle in a part that is not encoded.
+	maxNumberLength = 800 // strconv can misplace the point of a longer number with an exponent.
+)
 
 func encodeJSON(value any) ([]byte, error) {
 	var buffer bytes.Buffer
@@ -33,11 +40,89 @@ func encodeJSON(value any) ([]byte, error) {
 			return encoded, checkEncodable(reflect.ValueOf(value))
 		}
 	}
+	if mayHideTaggedField(reflect.ValueOf(value), 0) {
+		return encoded, checkEncodable(reflect.ValueOf(value))
+	}
 	return encoded, nil
 }
 
-// checkEncodable fails if v contains invalid UTF-8, or a struct that hides all its data, as most
-// errors do. It visits only what encoding/json has encoded, so it meets no cycle.
+// mayHideTaggedField reports whether v needs checkEncodable, which is much slower, because it may
+// contain an unexported field with a JSON name. Such a field leaves no hint in the JSON.
+func mayHideTaggedField(v reflect.Value, depth int) bool {
+	if depth > maxQuickDepth {
+		return true
+	}
+	found := false
+	switch v.Kind() {
+	case reflect.Interface, reflect.Pointer:
+		return mayHideTaggedField(v.Elem(), depth+1)
+	case reflect.Struct:
+		layout := layoutOf(v.Type())
+		found = layout.hidesTaggedField
+		for i := 0; !found && i < len(layout.nested); i++ {
+			found = mayHideTaggedField(v.Field(layout.nested[i]), depth+1)
+		}
+	case reflect.Slice, reflect.Array:
+		for i := 0; !found && i < v.Len() && canNest(v.Type().Elem()); i++ {
+			found = mayHideTaggedField(v.Index(i), depth+1)
+		}
+	case reflect.Map:
+		if v.Len() == 0 || !canNest(v.Type().Elem()) {
+			return false
+		}
+		if !v.CanInterface() {
+			return true
+		}
+		if object, ok := v.Interface().(map[string]any); ok { // Reflection would allocate.
+			for _, part := range object {
+				found = found || mayHideTaggedField(reflect.ValueOf(part), depth+1)
+			}
+			return found
+		}
+		element := reflect.New(v.Type().Elem()).Elem()
+		for entry := v.MapRange(); !found && entry.Next(); {
+			element.SetIterValue(entry)
+			found = mayHideTaggedField(element, depth+1)
+		}
+	}
+	return found
+}
+
+type structLayout struct {
+	hidesTaggedField bool
+	nested           []int // the indexes of the encoded fields that can contain a struct
+}
+
+var structLayouts sync.Map // from reflect.Type to *structLayout
+
+func layoutOf(t reflect.Type) *structLayout {
+	if known, ok := structLayouts.Load(t); ok {
+		return known.(*structLayout)
+	}
+	layout := &structLayout{}
+	for i := range t.NumField() {
+		field := t.Field(i)
+		layout.hidesTaggedField = layout.hidesTaggedField || isTaggedButUnexported(field)
+		if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && canNest(field.Type) {
+			layout.nested = append(layout.nested, i)
+		}
+	}
+	structLayouts.Store(t, layout)
+	return layout
+}
+
+// canNest reports whether a value of type t can contain a struct. The kinds before Array are
+// booleans and numbers.
+func canNest(t reflect.Type) bool { return t.Kind() >= reflect.Array && t.Kind() != reflect.String }
+
+func isTaggedButUnexported(field reflect.StructField) bool {
+	tag := field.Tag.Get("json")
+	return !field.IsExported() && tag != "" && tag != "-" && tag[0] != ','
+}
+
+// checkEncodable fails if v contains invalid UTF-8, a struct that hides all its data, as most
+// errors do, or data in an unexported field with a JSON name. It visits only what encoding/json has
+// encoded, so it meets no cycle.
 func checkEncodable(v reflect.Value) (err error) {
 	if !v.IsValid() || encodesItself(v) {
 		return nil
@@ -83,10 +168,15 @@ func checkFields(v reflect.Value, outer []reflect.Type) (err error) {
 	for i := 0; err == nil && i < v.NumField(); i++ {
 		field, part := v.Type().Field(i), v.Field(i)
 		tag := field.Tag.Get("json")
-		switch inner := reflect.Indirect(part); {
+		inner := reflect.Indirect(part)
+		isEmbedded := field.Anonymous && inner.Kind() == reflect.Struct
+		switch {
 		case tag == "-" || isShadowed(field, outer):
+		case isTaggedButUnexported(field) && !isEmbedded && !part.IsZero():
+			err = fmt.Errorf("the field %s of %v has a json tag but is not exported, so JSON would "+
+				"omit it; export the field, or remove the tag", field.Name, v.Type())
 		case strings.Contains(tag, ",omitzero") && definesZero(field.Type): // possibly omitted
-		case field.Anonymous && inner.Kind() == reflect.Struct:
+		case isEmbedded:
 			err = checkFields(inner, append(outer, v.Type()))
 		case field.IsExported():
 			err = checkEncodable(part)
@@ -129,61 +219,171 @@ func encodesItself(v reflect.Value) bool {
 // Files saved on Windows can begin with a byte order mark, which the other clients also ignore.
 var byteOrderMark = []byte("\uFEFF")
 
-// decodeJSON stores an integer beyond ±(2^53 − 1) in an interface as a json.Number.
+// decodeJSON stores an integer beyond ±(2^53 − 1) in an interface as a json.Number. It fails if a
+// float64 would round a whole number. encoding/json already fails if a number overflows.
 func decodeJSON[T any](data []byte) (value T, err error) {
 	data = bytes.TrimPrefix(data, byteOrderMark)
 	err = json.Unmarshal(data, &value)
-	if err != nil || !hasManyDigits(data) || !hasRoundedInteger(reflect.ValueOf(&value)) {
+	if err != nil || !hasManyDigits(data) {
 		return value, err
 	}
-	var exact T
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber()
-	err = decoder.Decode(&exact)
-	restoreFloats(reflect.ValueOf(&exact))
-	return exact, err
+	if hasOverlongNumber(data) {
+		return value, fmt.Errorf("a number with an exponent is longer than %d characters; "+
+			"push it as a string, or give the queue a codec", maxNumberLength)
+	}
+	if countLargeFloats(reflect.ValueOf(&value)) == 0 {
+		return value, nil
+	}
+	value, floats, err := decodeExactly[T](data)
+	if err != nil || floats == 0 {
+		return value, err
+	}
+	// A number that a float64 would round may have gone to an int64, a json.Number or no field at
+	// all. It went to a float64 only if a smaller number in its place leaves fewer large floats.
+	if replaced := replaceRoundedNumbers(data); replaced != nil {
+		if _, remaining, _ := decodeExactly[T](replaced); remaining < floats {
+			err = errors.New("a whole number does not fit a 64-bit float; push it as a plain integer " +
+				"and decode it into an integer type, or give the queue a codec")
+		}
+	}
+	return value, err
 }
 
-// hasManyDigits reports whether data contains 16 digits in a row. Shorter integers are exact.
+func decodeExactly[T any](data []byte) (value T, largeFloats int, err error) {
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	err = decoder.Decode(&value)
+	restoreFloats(reflect.ValueOf(&value))
+	return value, countLargeFloats(reflect.ValueOf(&value)), err
+}
+
+// hasManyDigits reports whether data contains 16 digits in a row, or around the point of a number
+// with an exponent. A float64 preserves every shorter number.
 func hasManyDigits(data []byte) bool {
-	digits := 0
+	digits, beforePoint := 0, 0
 	for _, b := range data {
-		if b < '0' || b > '9' {
-			digits = 0
-		} else if digits++; digits == 16 {
+		switch {
+		case '0' <= b && b <= '9':
+			if digits++; digits == 16 {
+				return true
+			}
+		case b == '.':
+			digits, beforePoint = 0, digits
+		case beforePoint+digits >= 16 && (b == 'e' || b == 'E'):
+			return true
+		default:
+			digits, beforePoint = 0, 0
+		}
+	}
+	return false
+}
+
+// numbersIn yields the offset and the text of each number in valid JSON.
+func numbersIn(data []byte) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		isInString := false
+		for i := 0; i < len(data); i++ {
+			switch b := data[i]; {
+			case b == '\\':
+				i++
+			case b == '"':
+				isInString = !isInString
+			case !isInString && (b == '-' || '0' <= b && b <= '9'):
+				length := bytes.IndexAny(data[i:], ",]} \t\r\n")
+				if length < 0 {
+					length = len(data) - i
+				}
+				if !yield(i, data[i:i+length]) {
+					return
+				}
+				i += length
+			}
+		}
+	}
+}
+
+func hasOverlongNumber(data []byte) bool {
+	if len(data) <= maxNumberLength {
+		return false
+	}
+	for _, number := range numbersIn(data) {
+		if len(number) > maxNumberLength && bytes.ContainsAny(number, "eE") {
 			return true
 		}
 	}
 	return false
 }
 
-// hasRoundedInteger reports whether an interface within v contains a float64 in the range in which
-// integers lose digits. It skips types that decode themselves, whose values may have cycles.
-func hasRoundedInteger(v reflect.Value) bool {
-	if !v.IsValid() || decodesItself(v.Type()) {
+// replaceRoundedNumbers returns valid JSON with maxExactInteger in place of each whole number that
+// a float64 would round. It returns nil if there is no such number.
+func replaceRoundedNumbers(data []byte) (replaced []byte) {
+	copied := 0
+	for at, number := range numbersIn(data) {
+		if isRounded(json.Number(number)) {
+			replaced = append(replaced, data[copied:at]...)
+			replaced, copied = strconv.AppendInt(replaced, maxExactInteger, 10), at+len(number)
+		}
+	}
+	if replaced == nil {
+		return nil
+	}
+	return append(replaced, data[copied:]...)
+}
+
+// isRounded reports whether a number is whole, and differs from its float64 by at least one unit of
+// its last digit, which no printed float64 does. A finite float64 limits each big.Int to 309 digits.
+func isRounded(number json.Number) bool {
+	float, err := number.Float64()
+	if err != nil || math.Abs(float) <= maxExactInteger {
 		return false
 	}
-	found := false
+	mantissa, exponent, _ := strings.Cut(strings.ToLower(string(number)), "e")
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	digits := strings.TrimLeft(whole+fraction, "-0")
+	scale, _ := strconv.Atoi(cmp.Or(exponent, "0"))
+	scale -= len(fraction)
+	if whole == string(number) {
+		// encoding/json writes a float64 below 1e21 as its shortest digits, padded with zeros.
+		significant := strings.TrimRight(digits, "0")
+		digits, scale = significant, len(digits)-len(significant)
+	}
+	end := len(digits) + min(scale, 0)
+	if strings.Trim(digits[end:], "0") != "" {
+		return false
+	}
+	unit := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(scale, 0))), nil)
+	written, _ := new(big.Int).SetString(digits[:end], 10)
+	exact, _ := big.NewFloat(math.Abs(float)).Int(nil)
+	return exact.Sub(exact, written.Mul(written, unit)).CmpAbs(unit) >= 0
+}
+
+// countLargeFloats counts the float64 values within v that are in the range in which integers lose
+// digits. It skips types that decode themselves, whose values may have cycles.
+func countLargeFloats(v reflect.Value) (count int) {
+	if !v.IsValid() || decodesItself(v.Type()) {
+		return 0
+	}
 	switch v.Kind() {
-	case reflect.Interface, reflect.Pointer:
-		if v.Kind() == reflect.Interface && v.Elem().Kind() == reflect.Float64 {
-			return math.Abs(v.Elem().Float()) > maxExactInteger
+	case reflect.Float64:
+		if math.Abs(v.Float()) > maxExactInteger {
+			return 1
 		}
-		return hasRoundedInteger(v.Elem())
+	case reflect.Interface, reflect.Pointer:
+		return countLargeFloats(v.Elem())
 	case reflect.Struct:
-		for i := 0; !found && i < v.NumField(); i++ {
-			found = hasRoundedInteger(v.Field(i))
+		for i := range v.NumField() {
+			count += countLargeFloats(v.Field(i))
 		}
 	case reflect.Slice, reflect.Array:
-		for i := 0; !found && i < v.Len(); i++ {
-			found = hasRoundedInteger(v.Index(i))
+		for i := range v.Len() {
+			count += countLargeFloats(v.Index(i))
 		}
 	case reflect.Map:
-		for entry := v.MapRange(); !found && entry.Next(); {
-			found = hasRoundedInteger(entry.Value())
+		for entry := v.MapRange(); entry.Next(); {
+			count += countLargeFloats(entry.Value())
 		}
 	}
-	return found
+	return count
 }
 
 // restoreFloats turns each json.Number in an interface within v into a float64, unless it is a
