@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Generic, Union
 
@@ -36,12 +37,56 @@ def to_short_json(value: Any) -> str:
     return text.encode("utf-8", "backslashreplace").decode("utf-8")
 
 
+def from_json(data: bytes | str) -> Any:
+    """Decodes JSON.
+
+    Raises ValueError for a number that overflows, or that is whole and would be rounded.
+    """
+    if not isinstance(data, str):
+        data = data.decode(json.detect_encoding(data), "surrogatepass")  # as in json.loads
+    return _decode(data)
+
+
+def _checked_float(text: str) -> float:
+    number = float(text)
+    if -9007199254740992.0 < number < 9007199254740992.0 or _fits_double(text, abs(number)):
+        return number
+    shown = f"{text[:40]}..." if len(text) > 40 else text
+    raise ValueError(
+        f"the number {shown} does not fit a 64-bit float; "
+        "push it as a plain integer or a string, or give the queue a codec"
+    )
+
+
+def _fits_double(text: str, double: float) -> bool:
+    """Returns whether a large number has a fraction, or is a printed form of `double`.
+
+    Every printed form differs from the double by less than one unit of its last digit. A finite
+    double limits each integer here to 309 digits.
+    """
+    if math.isinf(double):
+        return False
+    mantissa, _, exponent = text.lower().partition("e")
+    whole, _, fraction = mantissa.partition(".")
+    digits = (whole + fraction).lstrip("-0")
+    # The exponent can have more leading zeros than `int` accepts.
+    scale = int(float(exponent or 0)) - len(fraction)
+    end = len(digits) + min(scale, 0)
+    if digits[end:].strip("0"):
+        return True
+    unit: int = 10 ** max(scale, 0)
+    return abs(int(digits[:end]) * unit - int(double)) < unit
+
+
+_decode = json.JSONDecoder(parse_float=_checked_float).decode
+
+
 @dataclass(frozen=True)
 class Codec(Generic[V]):
     """Converts values to text or bytes and back. If `decode` fails, the attempt has failed."""
 
     encode: Callable[[V], Union[str, bytes]] = to_json
-    decode: Callable[[bytes], V] = json.loads
+    decode: Callable[[bytes], V] = from_json
 
 
 JSON: Codec[Any] = Codec()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import json
 import secrets
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -12,7 +11,7 @@ from typing import Any, Callable, TypeVar
 
 from .._durations import Duration, ms_of
 from .._private import HidesInternals
-from .._values import to_json
+from .._values import from_json, to_json
 from ..errors import HoldfastError, LockLost, invalid
 from .context import Context, log
 from .kv import Kv
@@ -280,7 +279,7 @@ class Members(HidesInternals):
             if entry is None or "/" in name:  # Nested keys belong to other services.
                 continue
             try:
-                value = json.loads(entry.value.removeprefix("\ufeff"))
+                value = from_json(entry.value.removeprefix("\ufeff"))
             except ValueError:
                 continue
             self._parsed[name] = Member(name, value, entry.create_revision)
