@@ -50,7 +50,8 @@ public interface Codec<T> {
   /**
    * Stores maps, lists, strings, numbers and booleans as JSON. Integers are read as {@code Long} or
    * {@code BigInteger}, and other numbers as {@code Double}. A {@code BigDecimal} that would lose
-   * digits is rejected.
+   * digits of its fraction is rejected. Decoding fails if a {@code Double} would overflow, or would
+   * round a whole number.
    */
   static Codec<Object> json() {
     return of(Json::write, Json::read);

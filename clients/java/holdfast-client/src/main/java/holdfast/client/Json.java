@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.math.MathContext;
+import java.math.RoundingMode;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
@@ -21,6 +22,9 @@ final class Json {
   /** Jackson interns names in a map that the application shares, and whose writers take locks. */
   private static final JsonFactory FACTORY =
       JsonFactory.builder().disable(JsonFactory.Feature.INTERN_FIELD_NAMES).build();
+
+  /** From this magnitude on, a double cannot hold every integer. */
+  private static final double LARGE = 0x1p53;
 
   private Json() {}
 
@@ -42,8 +46,7 @@ final class Json {
     } else if (value instanceof Boolean flag) {
       out.writeBoolean(flag);
     } else if (value instanceof Number number && Double.isFinite(number.doubleValue())) {
-      checkExact(number);
-      out.writeNumber(number.toString());
+      out.writeNumber(exactText(number));
     } else if (value instanceof Map<?, ?> map) {
       out.writeStartObject();
       for (Map.Entry<?, ?> entry : map.entrySet()) {
@@ -66,13 +69,20 @@ final class Json {
   }
 
   /** Every client reads a number with a fraction or an exponent as a double. */
-  private static void checkExact(Number number) {
-    if (number instanceof BigDecimal decimal
-        && decimal.scale() != 0
-        && decimal.compareTo(roundedLike(decimal)) != 0) {
-      throw new IllegalArgumentException(
-          "a BigDecimal has more digits than a worker's double can hold; push it as a string");
+  private static String exactText(Number number) {
+    if (number instanceof BigDecimal decimal && decimal.scale() != 0) {
+      double rounded = decimal.doubleValue();
+      if (Math.abs(rounded) >= LARGE
+          && isWhole(decimal)
+          && decimal.compareTo(new BigDecimal(rounded)) != 0) {
+        return decimal.toBigInteger().toString();
+      }
+      if (decimal.compareTo(roundedLike(decimal)) != 0) {
+        throw new IllegalArgumentException(
+            "a BigDecimal has more digits than a worker's double can hold; push it as a string");
+      }
     }
+    return number.toString();
   }
 
   /** {@code Double.toString} would not do, because it prints surplus digits before Java 19. */
@@ -112,10 +122,34 @@ final class Json {
     return switch (token) {
       case VALUE_STRING -> in.getText();
       case VALUE_NUMBER_INT -> widened(in.getNumberValue());
-      case VALUE_NUMBER_FLOAT -> in.getDoubleValue();
+      case VALUE_NUMBER_FLOAT -> checkedDouble(in);
       case VALUE_TRUE, VALUE_FALSE -> in.getBooleanValue();
       default -> null;
     };
+  }
+
+  private static double checkedDouble(JsonParser in) throws IOException {
+    double number = in.getDoubleValue();
+    // Jackson limits a number to 1,000 digits, and a finite double then limits its exponent.
+    if (Math.abs(number) < LARGE
+        || (Double.isFinite(number) && fitsDouble(new BigDecimal(in.getText()), number))) {
+      return number;
+    }
+    String text = in.getText();
+    throw new IOException(
+        "the number "
+            + (text.length() > 40 ? text.substring(0, 40) + "..." : text)
+            + " does not fit a 64-bit float; push it as a plain integer or a string, or give the queue a codec");
+  }
+
+  /** Every printed form of a double differs from it by less than one unit of its last digit. */
+  private static boolean fitsDouble(BigDecimal written, double number) {
+    BigDecimal error = written.subtract(new BigDecimal(number)).abs();
+    return error.compareTo(written.ulp()) < 0 || !isWhole(written);
+  }
+
+  private static boolean isWhole(BigDecimal decimal) {
+    return decimal.setScale(0, RoundingMode.DOWN).compareTo(decimal) == 0;
   }
 
   /** A cast to {@code Long} must not depend on how large a revision happens to be. */
