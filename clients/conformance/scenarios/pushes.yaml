@@ -35,3 +35,17 @@
     - { result: item }
     - { call: push, do: push, queue: q, of: item }
     - { request: first, op: queue.push, contains: { value: "-9007199254740993}" } }
+
+- name: a number that overflows, or a whole number that would be rounded, fails its attempt
+  why: the handler would acknowledge an item with another number, but a printed double loses nothing
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: worker, do: consume, queue: q, concurrency: 3 }
+    - { request: first, op: queue.claim }
+    - { answer: first, items: [{ token: 7, value: "[1e400]" }, { token: 8, value: '{"id":9007199254740993.0}' }, { token: 9, value: "1e23" }] }
+    - { request: overflow, op: queue.nack, not: { token: [9], outcome: [return, dead] } }
+    - { answer: overflow }
+    - { request: rounded, op: queue.nack, not: { token: [9], outcome: [return, dead] } }
+    - { answer: rounded }
+    - { told: worker, event: run, token: 9, value: 1.0e+23 }
+    - { untold: worker, event: run, beyond: 1 }
