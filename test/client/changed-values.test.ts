@@ -79,6 +79,7 @@ test.for<[string, unknown]>([
   ["Secret", new (class Secrets extends Secret {})()],
   ["invalid Date", new Date("a")],
   ["NaN", Number.NaN],
+  ["Number", Object.assign(Object(5), { currency: "EUR" })],
   ["Infinity", Object(Number.POSITIVE_INFINITY)],
   ["-Infinity", Number.NEGATIVE_INFINITY],
   ["function", () => 1],
@@ -107,7 +108,7 @@ test.for([
   "class Order { id = 1; #amount = 5; get amount() { return this.#amount; } }",
   "class Order{#t;id=1;add(t){this.#t=t}}",
   "class Order {\n id = 1\n /** Cents. */ #größe // Optional.\n static of = a => a.#größe }",
-  "class Order extends (class { #a = 5; a() { return this.#a; } }) { id = 1; }",
+  "Base = class { #a = 5; a() { return this.#a; } }, class Order extends Base { id = 1; }",
   "class Order extends Array { #total = 5; total() { return this.#total; } }",
 ])("an instance with private fields is rejected unless it has toJSON: %s", source => {
   const order = instanceOf(source);

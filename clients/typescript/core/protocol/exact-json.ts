@@ -19,7 +19,7 @@ const PLACEHOLDER = 2 ** 53;
 /** A deeper value may contain a cycle, which `JSON.stringify` reports. */
 const MAX_QUICK_DEPTH = 64;
 /** JSON omits the contents of these types, even if they have further properties. */
-const HIDING_TAGS = new Set(["ArrayBuffer", "Error", "Map", "Promise", "RegExp", "Set"]);
+const HIDING_TAGS = new Set(["ArrayBuffer", "Error", "Map", "Number", "Promise", "RegExp", "Set"]);
 const CONVERT = "convert it to arrays, plain objects, strings or finite numbers";
 const ADD_TO_JSON = "give the class a toJSON method, or convert the value to a plain object";
 
@@ -114,8 +114,7 @@ function isOrdinary(value: unknown, depth: number): boolean {
     for (const part of value) if (part === undefined || !isOrdinary(part, depth + 1)) return false;
     return value.constructor === Array;
   }
-  if (!isPlain(value) && (hidesData(value) || hasPrivateFields(value) || isBoxedNumber(value)))
-    return false;
+  if (!isPlain(value) && (hidesData(value) || hasPrivateFields(value))) return false;
   for (const name in value) if (!isOrdinary((value as Parts)[name], depth + 1)) return false;
   return true;
 }
@@ -176,7 +175,8 @@ function hidesData(value: object): boolean {
 const isInvalidDate = (value: unknown): boolean =>
   typeof value === "object" && Number.isNaN((value as Partial<Date> | null)?.getTime?.());
 
-const isBoxedNumber = (value: unknown): boolean => value instanceof Number;
+const isBoxedNumber = (value: unknown): boolean =>
+  value instanceof Number && Object.keys(value).length === 0;
 
 const classOf = (value: object): string => value.constructor?.name || tagOf(value);
 
