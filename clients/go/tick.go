@@ -1,24 +1,27 @@
 package holdfast
 
-import "time"
+import (
+	"time"
+
+	"holdfast/clients/go/internal/sharedtime"
+)
 
 // This file implements "Ticks" in docs/internals/client-rules.md. All clients must compute the same
 // tick, or each of them would run the job.
+
+// earliestSlotTimeMs is the start of the year 2000. A smaller slot is a plain number and not a time.
+const earliestSlotTimeMs = 946_684_800_000
 
 // slotAt returns the identifier of the run that [Schedule.Claim] claims for the time at.
 func (s *Schedule) slotAt(at time.Time) (int64, error) {
 	everyMs, isPeriodic := s.definition["everyMs"].(int64)
 	if !isPeriodic {
-		if at.Nanosecond()%int(time.Millisecond) != 0 {
-			if age := time.Since(at); 0 <= age && age < time.Second {
-				return 0, invalid("the time of a run must be its scheduled time in whole seconds, not " +
-					"the current time, or every host would run the job; to run it once per interval, " +
-					"use the option Every")
-			}
-			// A time such as this time yesterday looks like a time that all hosts share.
-			s.c.settings.Logger.Warn("holdfast: the time of a run may be derived from the current time, "+
-				"so every host would run the job; pass the scheduled time, or use the option Every",
-				"job", s.job, "at", at)
+		// A time with a fraction usually comes from the host's own clock.
+		isShared := s.definition[sharedtime.Key] == true
+		if at.UnixMilli() >= earliestSlotTimeMs && at.Nanosecond() != 0 && !isShared {
+			return 0, invalid("the time of a run must be its scheduled time in whole seconds, not " +
+				"the current time, or every host would run the job; pass the same time on all hosts, " +
+				"or use the option Every")
 		}
 		return at.UnixMilli(), nil
 	}

@@ -1,10 +1,7 @@
 package holdfast
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
-	"log/slog"
 	"os"
 	"testing"
 	"time"
@@ -44,31 +41,8 @@ func TestClaimRejectsTicksThatHostsCannotAgreeOn(t *testing.T) {
 	}
 }
 
-func TestClaimRejectsTheCurrentTimeWithoutEvery(t *testing.T) {
+func TestClaimRejectsAFractionOfAMillisecondWithoutEvery(t *testing.T) {
 	schedule := newFakeNode(t).client().Schedule("j")
-	code := func(at time.Time) string {
-		_, err := schedule.slotAt(at)
-		return codeOf(err)
-	}
-	rounded := time.Now().Truncate(time.Millisecond)
-	now := rounded.Add(-time.Nanosecond)
-	wantEqual(t, "the code for the current time", code(now), "INVALID_PARAMETER")
-	wantEqual(t, "the code for a rounded time", code(rounded), codeOf(nil))
-	wantEqual(t, "the code for an earlier time", code(now.Add(-time.Second)), codeOf(nil))
-	wantEqual(t, "the code for a later time", code(now.Add(time.Hour)), codeOf(nil))
-}
-
-func TestClaimWarnsOfATimeThatMayBeDerivedFromTheCurrentTime(t *testing.T) {
-	c := newFakeNode(t).client()
-	var log bytes.Buffer
-	c.settings.Logger = slog.New(slog.NewTextHandler(&log, nil))
-	warns := func(at time.Time, options ...ScheduleOption) bool {
-		log.Reset()
-		check(must(c.Schedule("j", options...).Claim(context.Background(), at)).Release())
-		return log.Len() > 0
-	}
-	now := time.Unix(1_700_000_000, 123_456_789)
-	wantEqual(t, "the warning for a derived time", warns(now), true)
-	wantEqual(t, "the warning with Every", warns(now, Every(time.Hour)), false)
-	wantEqual(t, "the warning for a scheduled time", warns(now.Truncate(time.Second/4)), false)
+	_, err := schedule.Claim(testContext(t), time.Unix(1_700_000_000, 1))
+	wantEqual(t, "the code", codeOf(err), "INVALID_PARAMETER")
 }

@@ -182,38 +182,24 @@ test("an explicit time shortly before a tick belongs to the earlier tick", async
   expect(slots()).toEqual(["2026-03-02T10:00:00.000Z"]);
 });
 
-test("the current time is rejected as a slot, because each process would run the job", async () => {
-  const { client, slots } = warnedAt("2026-07-01T22:30:01.123Z");
-  const nowMs = Date.parse("2026-07-01T22:30:01.123Z");
-  const jobs = client.schedule("nightly");
-  for (const slot of [new Date(nowMs), nowMs, nowMs - 999]) {
-    const fate = watchFate(jobs.run(slot, () => {}));
+test.each([
+  ["the current time", "2026-07-01T22:30:01.120Z"],
+  ["an earlier time", "2026-06-30T22:30:01.123Z"],
+  ["a later time", "2026-07-01T22:30:05.500Z"],
+])("%s with a fraction of a second is rejected without every", async (_, time) => {
+  const { client, slots } = warnedAt("2026-07-01T22:30:01.120Z");
+  for (const slot of [new Date(time), Date.parse(time)]) {
+    const fate = watchFate(client.schedule("nightly").run(slot, () => {}));
     await cluster.settle();
     expect(fate.error).toMatchObject({ code: "INVALID_PARAMETER", details: { parameter: "slot" } });
   }
   expect(slots()).toEqual([]);
 });
 
-test.each([
-  ["a whole second", "2026-07-01T22:30:01.000Z"],
-  ["a rounded fraction of a second", "2026-07-01T22:30:01.120Z"],
-  ["an earlier time", "2026-07-01T22:30:00.123Z"],
-  ["a later time", "2026-07-01T22:30:05.123Z"],
-])("%s is accepted as a slot", async (_, time) => {
-  const { client, slots } = warnedAt("2026-07-01T22:30:01.123Z");
-  await cluster.outcome(client.schedule("nightly").claim(new Date(time)));
-  expect(slots()).toEqual([time]);
-});
-
-test("a slot that each process may derive from its own clock is warned about", async () => {
-  const { client, warnings } = warnedAt("2026-07-01T22:30:00Z");
-  const jobs = client.schedule("nightly");
-  await cluster.outcome(jobs.claim(new Date("2026-07-01T22:30:00Z")));
-  await cluster.outcome(jobs.claim(7));
-  expect(warnings).toEqual([]);
-  await cluster.outcome(jobs.claim(new Date("2026-06-30T22:30:00.123Z")));
-  expect(warnings).toEqual([expect.stringContaining("each process will run the job separately")]);
-  expect(warnings[0]).toContain('schedule(job, { every: "1d"');
+test("the tick of an interval may have a fraction of a second", async () => {
+  const { client, slots } = warnedAt("2026-07-01T22:30:01.623Z");
+  await cluster.outcome(client.schedule("a", { every: 1500 }).claim());
+  expect(slots()).toEqual(["2026-07-01T22:30:01.500Z"]);
 });
 
 test("ticks that cannot be are refused", async () => {

@@ -161,6 +161,13 @@ test("an interval that began too long ago is skipped, with a message", async () 
   });
 });
 
+test("an interval may be a fraction of a second", async () => {
+  const args = ["once", "fraction", "--every", "500ms", "--at", "2026-03-01T00:00:00.700Z"];
+  const print = shell("echo $HOLDFAST_SCHEDULED_AT");
+  const ended = await holdfast([...args, ...print], { endpoints: endpoint() });
+  expect(ended).toMatchObject({ code: 0, out: "2026-03-01T00:00:00.500Z\n", err: "" });
+});
+
 test("a day without a run in UTC is reported before and on that day, and has one with --tz", async () => {
   // cron at 00:30 in London: summer time begins in between.
   const days = ["2026-03-29T00:30:00Z", "2026-03-29T23:30:00Z"].map(Date.parse);

@@ -8,7 +8,7 @@ from datetime import datetime, timezone
 import pytest
 from until import until
 
-from holdfast_client import connect
+from holdfast_client import HoldfastError, connect
 from holdfast_client._aio import schedule as schedules
 
 #: The tick of these tests started in 1970 and does not end while they run.
@@ -91,7 +91,8 @@ def test_a_decorated_job_with_retry_repeats_a_failed_run(holdfast, now):
     assert attempts == [CENTURY_MS] * 2
 
 
-def test_a_rounded_or_later_time_is_not_taken_for_the_current_time(holdfast):
-    now = int(time.time() * 1000)
-    for slot in (now // 20 * 20, (now + 600_000) | 1):
-        assert holdfast.schedule("shared").claim(slot).slot == slot
+def test_a_fraction_of_a_millisecond_is_rejected_without_every(holdfast):
+    whole = datetime(2026, 7, 1, tzinfo=timezone.utc)
+    with pytest.raises(HoldfastError, match="whole seconds"):
+        holdfast.schedule("shared").claim(whole.replace(microsecond=1))
+    assert holdfast.schedule("shared").claim(whole).slot == whole.timestamp() * 1000

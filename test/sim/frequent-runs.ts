@@ -40,7 +40,8 @@ export const frequentRuns: Workload = async (me, work) => {
 
 async function run(me: SimClient, work: Work, job: string, slot: number): Promise<void> {
   const onAbandon = job === PLAIN ? "reclaim" : "close";
-  const claim = await me.client.schedule(job, { onAbandon }).claim(Math.max(0, slot));
+  const schedule = me.client.schedule(job, { onAbandon, isSlotShared: true });
+  const claim = await schedule.claim(Math.max(0, slot));
   if (claim === null) return;
   await (me.random.below(4) === 0 ? claim.release() : claim.done());
   work.count("frequent run");

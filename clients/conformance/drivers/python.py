@@ -9,7 +9,6 @@ import logging
 import os
 import sys
 import threading
-import time
 from collections.abc import Awaitable, Iterator
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime, timezone
@@ -422,8 +421,7 @@ class Driver:
         )
 
     async def do_once(self, command: dict[str, Any]) -> Any:
-        odd_now_ms = (int(time.time() * 1000) - 1) | 1
-        return await self.job(command).claim(command.get("atMs", odd_now_ms))
+        return await self.job(command).claim(command["atMs"])
 
     async def do_repeat(self, command: dict[str, Any]) -> None:
         await self.job(command).repeat(time_of(command["atMs"]))

@@ -31,7 +31,6 @@ const scheduleOf = ({ client, job, cron, everyMs, tz, overlap, onAbandon, ...mor
 };
 const dateOf = ms => (ms === undefined ? undefined : new Date(ms));
 
-const oddNowMs = () => Math.ceil(Date.now() / 2) * 2 - 1;
 const TRIES = {
   push: item => item.ack({ also: [{ push: { name: "next", value: "1" } }] }),
   fail: held => ("nack" in held ? held.nack({ error: "tried" }) : held.fail("tried")),
@@ -281,7 +280,7 @@ const ACTIONS = {
     const options = { signal, graceMs, ttlMs, onError: errorCallback({ as, ...how }) };
     return clients.get(client).partitions(set, { count, settleMs }).work(handle, options);
   },
-  once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs ?? oddNowMs()),
+  once: ({ atMs, ...job }) => scheduleOf(job).claim(atMs),
   repeat: ({ atMs, ...job }) => scheduleOf(job).repeat(dateOf(atMs)),
   async backfill({ fromMs, toMs, dryRun, ...job }) {
     const range = { from: dateOf(fromMs), to: dateOf(toMs) };

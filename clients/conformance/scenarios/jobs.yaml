@@ -304,14 +304,18 @@
     - { answer: own, error: INVALID_PARAMETER }
     - { request: ends, op: [slot.finish, lock.release], not: { outcome: [done] } }
 
-- name: the current time identifies a run only with an interval
-  why: each host would name a different run, and would run the job
+- name: a time with a fraction of a second identifies a run only with an interval
+  why: such a time comes from the host's clock, so each host would name a different run, and would run the job
   hold: [slot.claim]
   steps:
-    - { call: now, do: once, job: j }
-    - { result: now, error: INVALID_PARAMETER, mentions: not the current time }
+    - { call: past, do: once, job: j, atMs: 1774821540123 }
+    - { result: past, error: INVALID_PARAMETER, mentions: whole seconds }
+    - { call: future, do: once, job: j, atMs: 4102444800500 }
+    - { result: future, error: INVALID_PARAMETER, mentions: pass the same time }
     - { untold: slot.claim }
-    - { call: shared, do: once, job: j, atMs: 1774821540123 }
-    - { request: first, op: slot.claim, params: { slot: 1774821540123 } }
-    - { call: tick, do: once, job: j, everyMs: 60000 }
-    - { request: second, op: slot.claim }
+    - { call: whole, do: once, job: j, atMs: 1774821541000 }
+    - { request: first, op: slot.claim, params: { slot: 1774821541000 } }
+    - { call: number, do: once, job: j, atMs: 946684799999 }
+    - { request: second, op: slot.claim, params: { slot: 946684799999 } }
+    - { call: tick, do: once, job: j, atMs: 1774821540123, everyMs: 60000 }
+    - { request: third, op: slot.claim, params: { slot: 1774821540000 } }

@@ -11,6 +11,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 
 	holdfast "holdfast/clients/go"
+	"holdfast/clients/go/internal/sharedtime"
 )
 
 // maxOverlapWait is how long a tick waits for the previous run, which may have started late by this
@@ -131,7 +132,8 @@ func (l *Locker) lock(jobCtx context.Context, name string) (*run, error) {
 	r := &run{locker: l, jobCtx: jobCtx}
 	// The tick is claimed first, so that only the host that will run it competes for the lock.
 	if !tick.IsZero() {
-		r.claim, err = l.hf.Schedule(name, holdfast.AtMostOnce()).Claim(ctx, slotOf(tick, j.period))
+		schedule := l.hf.Schedule(name, holdfast.AtMostOnce(), sharedtime.Option)
+		r.claim, err = schedule.Claim(ctx, slotOf(tick, j.period))
 		if errors.Is(err, holdfast.ErrHeld) || errors.Is(err, holdfast.ErrFinished) {
 			return nil, ErrClaimed
 		} else if err != nil {

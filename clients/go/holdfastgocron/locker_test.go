@@ -122,6 +122,15 @@ func TestIntervalJobsRunOncePerPeriodOnHostsThatStartedAtDifferentTimes(t *testi
 	}
 }
 
+func TestAPeriodMayBeAFractionOfASecond(t *testing.T) {
+	f := newFleet(t)
+	for _, h := range []*host{f.add("a", 0), f.add("b", 0)} {
+		f.startLocked(h, gocron.DurationJob(3*step), nil)
+	}
+	f.advance(time.Second)
+	f.awaitRuns("a@0.8 a@1.1 a@1.4")
+}
+
 func TestRunsDoNotOverlapAndALostLockCancelsTheTask(t *testing.T) {
 	f := newFleet(t)
 	causes := make(chan error, 1)

@@ -83,6 +83,5 @@ func slotOf(tick time.Time, period time.Duration) time.Time {
 	if period == 0 {
 		return tick
 	}
-	// Claim would mistake a fraction of a millisecond for the current time.
-	return tick.Add(-time.Duration(tick.UnixNano()) % period).Truncate(time.Millisecond)
+	return tick.Add(-time.Duration(tick.UnixNano()) % period)
 }

@@ -221,6 +221,7 @@ const finished = (claim: Claim): GiveBack => ({
 
 function scheduleOf(client: Client, job: string, { cron, onAbandon, late, retry }: OnceOptions) {
   return client.schedule(job, {
+    isSlotShared: true,
     ...(cron === undefined ? {} : { asJob: true }),
     ...(onAbandon === undefined ? {} : { onAbandon }),
     ...(late === undefined ? {} : { lateMs: late }),

@@ -338,11 +338,7 @@ func (t *task) execute(
 		_, err := deletePrefix(ctx, c.Prefix)
 		return nil, err
 	case "once":
-		at := time.Unix(0, (time.Now().UnixNano()-1)|1)
-		if c.AtMs != nil {
-			at = time.UnixMilli(*c.AtMs)
-		}
-		run, err := c.schedule(hf).Claim(ctx, at)
+		run, err := c.schedule(hf).Claim(ctx, time.UnixMilli(*c.AtMs))
 		if errors.Is(err, holdfast.ErrHeld) || errors.Is(err, holdfast.ErrFinished) {
 			return nil, nil
 		}

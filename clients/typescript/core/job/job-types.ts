@@ -65,6 +65,11 @@ export interface ScheduleOptions {
   readonly retry?: boolean;
   /** For `claim` and `run`: obeys the pause and the `overlap` of the job's stored definition. */
   readonly asJob?: boolean;
+  /**
+   * Allows a slot with a fraction of a second, for `holdfast once`, which computes its own ticks.
+   * @internal
+   */
+  readonly isSlotShared?: boolean;
 }
 
 export interface JobWorkOptions {
@@ -214,7 +219,7 @@ export interface Schedule {
    * Claims the run for `slot`, or for the current tick if `slot` is omitted (see {@link
    * ScheduleOptions.every}). Resolves with null if another client has claimed the run, the run has
    * finished, or it is too late to claim the run. Without `every`, `slot` must be the same in all
-   * processes, and the current time is rejected with `INVALID_PARAMETER`.
+   * processes, and a time with a fraction of a second is rejected with `INVALID_PARAMETER`.
    */
   claim(slot?: Date | number, options?: CallOptions): Promise<Claim | null>;
   /**

@@ -31,11 +31,9 @@ import type { WorkerSessions } from "./worker-sessions.js";
 const NOT_OURS = ["SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE"];
 
 const SECOND_MS = 1000;
-/** A program with several runs per second rounds its times to a multiple of this step. */
-const ROUNDED_MS = 10;
 const SCHEDULED_TIME =
   "the scheduled time in whole seconds, not the current time, or each process would run the job; " +
-  'to run it once per interval, use schedule(job, { every: "1d" }).run(work)';
+  'pass the same time in all processes, or use schedule(job, { every: "1d" }).run(work)';
 
 type Slot = Date | number;
 type Work<T> = (claim: Claim) => T | Promise<T>;
@@ -110,7 +108,7 @@ export class ScheduleImpl extends JobControl implements Schedule {
   async claim(slot?: Slot, options?: CallOptions): Promise<HeldClaim | null> {
     const how = this.settings.forClaim();
     const nowMs = this.#platform.wallMs();
-    const at = slot === undefined ? this.#currentTick(nowMs) : this.#slotOf(slot, nowMs);
+    const at = slot === undefined ? this.#currentTick(nowMs) : this.#slotOf(slot);
     // An aborted signal ends the pause early, and `acquire` then rejects with its reason.
     if (slot === undefined && at > nowMs) await sleep(this.#platform, at - nowMs, options?.signal);
     const params = { job: this.job, slot: at, ...how };
@@ -128,27 +126,14 @@ export class ScheduleImpl extends JobControl implements Schedule {
     return tickOfCall(nowMs, ticks.everyMs, ticks.zone);
   }
 
-  #slotOf(slot: Slot, nowMs: number): number {
+  #slotOf(slot: Slot): number {
     const at = timeOf("slot", slot);
-    const { ticks } = this.settings;
+    const { ticks, isSlotShared } = this.settings;
     if (ticks !== null) return tickAt(at, ticks.everyMs, ticks.zone);
-    if (at < EARLIEST_SLOT_TIME_MS) return at;
-    if (at % ROUNDED_MS !== 0 && at <= nowMs && nowMs - at < SECOND_MS)
+    // A time with a fraction usually comes from the process's own clock.
+    if (at >= EARLIEST_SLOT_TIME_MS && at % SECOND_MS !== 0 && !isSlotShared)
       throw invalid("slot", SCHEDULED_TIME);
-    if (at % SECOND_MS !== 0) this.#warnOfMoment(at);
     return at;
-  }
-
-  /**
-   * Warns about a slot that may be derived from the current time, such as this time yesterday. The
-   * client cannot tell such a slot from a time that all hosts share.
-   */
-  #warnOfMoment(at: number): void {
-    this.#platform.warn?.(
-      `schedule("${this.job}"): the slot ${new Date(at).toISOString()} is not a whole second, so each ` +
-        "process will run the job separately; pass the scheduled time as the slot, or use " +
-        'schedule(job, { every: "1d", tz: "Europe/Berlin" }).run(work)',
-    );
   }
 }
 

@@ -26,6 +26,7 @@ const OPTIONS = new Set([
   "lateMs",
   "retry",
   "asJob",
+  "isSlotShared",
   ...DEFINITION_OPTIONS,
 ]);
 const MIN_EVERY_MS = 1000;
@@ -33,6 +34,7 @@ const MIN_EVERY_MS = 1000;
 export class ScheduleSettings {
   /** The tick length and time zone, or null without `every`. */
   readonly ticks: { readonly everyMs: number; readonly zone: string } | null;
+  readonly isSlotShared: boolean;
   readonly #options: ScheduleOptions;
   readonly #lateMs: number | undefined;
   readonly #maxRunMs: number | undefined;
@@ -50,6 +52,7 @@ export class ScheduleSettings {
       throw invalid("private", "true or false");
     this.#options = options;
     this.ticks = every === undefined ? null : ticksOf(every, tz);
+    this.isSlotShared = options.isSlotShared === true;
     this.#lateMs = late === undefined ? lateMs : durationOf("late", late);
     this.#maxRunMs = maxRun === undefined ? undefined : durationOf("maxRun", maxRun);
   }

@@ -40,8 +40,12 @@ Slot = Union[datetime, int]
 #: These codes mean that another client has the run, the run is finished, or it is too late to start
 #: it.
 _NOT_OURS = ("SLOT_TAKEN", "SLOT_CLOSED", "SLOT_LATE")
-#: A program with several runs per second rounds its times to a multiple of this step.
-_ROUNDED_MS = 10
+#: The start of the year 2000. A smaller slot is a plain number and not a time.
+_EARLIEST_SLOT_TIME_MS = 946_684_800_000
+_SCHEDULED_TIME = (
+    "the scheduled time in whole seconds, not the current time, or each process would run the job; "
+    'pass the same time in all processes, or use schedule(job, every="1d").run(work)'
+)
 #: The pause after a failed claim, in seconds.
 _AGAIN = 5.0
 #: The longest pause before a process claims a run again that it could not complete itself.
@@ -105,7 +109,8 @@ class Schedule(HidesInternals, JobControl):
         """Claims a run. Returns None if the run is taken, finished or too late to start.
 
         `slot` is the scheduled time of the run. With `every`, the call claims the tick that
-        contains `slot`, or by default the current tick.
+        contains `slot`, or by default the current tick. Without `every`, `slot` must be the same in
+        all processes, and a time with a fraction of a second is rejected.
         """
         if self.needs_definition:
             expected = "used with work() or as a decorator; run() and claim() cannot apply them"
@@ -170,10 +175,10 @@ class Schedule(HidesInternals, JobControl):
         number = round(slot.timestamp() * 1000) if isinstance(slot, datetime) else slot
         if self.ticks is not None:
             return self.ticks.at(number)
-        is_now = number % _ROUNDED_MS and 0 <= time.time() * 1000 - number < 1000
-        if is_now or (isinstance(slot, datetime) and number % 1000):
-            # The current time differs between hosts, so every host would run the job.
-            raise invalid("slot", "the scheduled time in whole seconds, not the current time")
+        fraction = slot.microsecond if isinstance(slot, datetime) else slot % 1000
+        if fraction and number >= _EARLIEST_SLOT_TIME_MS:
+            # Such a time usually comes from the process's own clock.
+            raise invalid("slot", _SCHEDULED_TIME)
         return number
 
     def regular(self) -> Ticks:

@@ -32,7 +32,8 @@ class Schedule(JobControl):
         """Claims a run. Returns None if the run is taken, finished or too late to start.
 
         `slot` is the scheduled time of the run. With `every`, the call claims the tick that
-        contains `slot`, or by default the current tick.
+        contains `slot`, or by default the current tick. Without `every`, `slot` must be the same in
+        all processes, and a time with a fraction of a second is rejected.
         """
         claimed = self._run(lambda schedule: schedule.claim(slot, timeout))
         return None if claimed is None else Run(self._client, claimed)
