@@ -39,7 +39,7 @@ async function runNow(job: string) {
 }
 
 test("the runs of a crontab have their output, note and description", async () => {
-  const file = join(directory, "app.crontab");
+  const file = join(directory, "shop.crontab");
   const lines = [
     `# holdfast: fails store-command=yes\n${RARELY} echo out; sh -c 'exit 3'`,
     `# holdfast: accepted ok-exit=0,1\n${RARELY} echo $HOLDFAST_SCHEDULED_AT; exit 1`,
@@ -62,7 +62,7 @@ test("the runs of a crontab have their output, note and description", async () =
   ]);
   const { code, out } = await start("job", "logs", "fails").ended;
   expect(code).toBe(0);
-  expect(out).toMatch(/Source +\/.*app.crontab:2\n.*exit code was 3\n.*\nout\n$/s);
+  expect(out).toMatch(/Source +\/.*shop.crontab:2\n.*exit code was 3\n.*\nout\n$/s);
   writeFileSync(file, `\n${lines.join("\n")}`);
   host.signal("SIGHUP");
   const source = async () => (await client.call("job.get", { job: "fails" })).source;

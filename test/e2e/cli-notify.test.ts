@@ -39,7 +39,7 @@ test("a failed line of a crontab is posted and mailed, and the URL stays secret"
     rmSync(directory, { recursive: true });
   });
   const { url, received } = await startReceiver();
-  const [file, sendmail] = [join(directory, "app.crontab"), join(directory, "sendmail")];
+  const [file, sendmail] = [join(directory, "shop.crontab"), join(directory, "sendmail")];
   const command = `env > ${directory}/env; echo exporting; echo no disk >&2; exit 3`;
   writeFileSync(file, `MAILTO=ops\n# holdfast: report\n0 0 29 2 * ${command}\n`);
   writeFileSync(sendmail, '#!/bin/sh\ncat > "$0.new"; mv "$0.new" "$0.$2"\n', { mode: 0o755 });
@@ -79,7 +79,7 @@ async function prepareHost(crontab: string) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-notify-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { url, received } = await startReceiver();
-  const [file, webhook] = [join(directory, "app.crontab"), join(directory, "webhook")];
+  const [file, webhook] = [join(directory, "shop.crontab"), join(directory, "webhook")];
   writeFileSync(file, crontab);
   writeFileSync(webhook, `\ufeff${url}\r\n`, "utf16le");
   const args = ["cron", file, "--notify-file", webhook, "--cluster-name", "live"];

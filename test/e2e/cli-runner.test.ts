@@ -24,7 +24,7 @@ const pidsIn = (text: string): number[] => [...text.matchAll(/pid (\d+)/g)].map(
 
 /** Starts `holdfast cron`. The keys of `lines` are the texts of the directives. */
 async function cron(lines: Record<string, string>, args: string[] = [], options?: RunOptions) {
-  const file = join(directory, "app.crontab");
+  const file = join(directory, "shop.crontab");
   const jobs = Object.entries(lines).map(
     ([name, line]) => `# holdfast: ${name}\n${RARELY} ${line}`,
   );

@@ -9,7 +9,7 @@ import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
 
 const TZDIR = mkdtempSync(join(tmpdir(), "holdfast-zones-"));
-const crontab = join(TZDIR, "app.crontab");
+const crontab = join(TZDIR, "shop.crontab");
 /** In these files 09:00 in Tokyo is 23:00 UTC, and no longer midnight. */
 writeFile(join(TZDIR, "Asia/Tokyo"), fileLike("Asia/Tokyo", "JDT-10"));
 writeFile(crontab, "# holdfast: shop\n0 9 * * * true\n");
