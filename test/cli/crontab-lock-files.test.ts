@@ -43,12 +43,15 @@ test.each([
   "( flock -n 9 || exit 1; two ) 9>/run/a.lock",
   "exec 200>>$LOCK; flock -w 5 200 && two",
   "holdfast lock a -- flock /run/a.lock two",
+  "holdfast lock docker -- flock /run/a.lock two",
+  `\${PROGRAM:-flock} /run/a.lock two`,
 ])("%s shares its file with a plain flock", command => {
   expect(() => load(["flock /run/a.lock one", command])).toThrow(
     new CrontabError(
       "line 5 and line 6 share the flock file /run/a.lock, which may not exclude them on " +
-        "different hosts; use holdfast lock NAME -- CMD with the same NAME in each line, with " +
-        "--try in place of flock's -n; with access control, another user's line also needs credentials",
+        "different hosts; in line 5, flock's command runs under no common lock, so use " +
+        "holdfast lock NAME -- CMD with the same NAME in each line, with --try in place of " +
+        "flock's -n; with access control, another user's line also needs credentials",
     ),
   );
 });
@@ -80,6 +83,68 @@ test.each([
   ["X='sh -c $X'; sh -c $X", `A=aa; ${"A=$A$A; ".repeat(40)}flock $A two`],
 ])("%s and %s are accepted", (...commands) => {
   expect(load(commands).jobs).toHaveLength(2);
+});
+
+const guarded = (args: string, at: number): string => `holdfast lock ${args} -- flock /a run${at}`;
+
+test.each([
+  ["a", "b", 'different names, "a" and "b"'],
+  ["--wait 5s a", "--wait 5s b", 'different names, "a" and "b"'],
+  ["-E 0 a", "-E 0 b", 'different names, "a" and "b"'],
+  ["$ONE", "$TWO", "different names"],
+  ["a", `\${NAME:-a}`, "different names"],
+  ["$HOLDFAST_JOB", "$HOLDFAST_JOB", "no common lock"],
+  ["a --shared", "--shared a", 'both hold the lock "a" with --shared'],
+  ["a --permits 2", "a --permits=2", '--permits lets both hold the lock "a"'],
+  ["a --permits=2", "a", "--permits lets both"],
+  ["a", "a --permits $N", "--permits lets both"],
+])("holdfast lock %s and holdfast lock %s do not replace flock", (one, other, cause) => {
+  expect(() => load([one, other].map(guarded))).toThrow(cause);
+});
+
+test.each([
+  ["a --try -E0", "--wait=5s a"],
+  ["a --shared", "a"],
+  ["a --permits 1", "a --permits=1"],
+  ["a b", "c b"],
+  ["a --owner --shared", "a --shared"],
+  ["$LOCK", "/run/a.lock"],
+  ["$(cat name)", "$(cat name)"],
+])("holdfast lock %s and holdfast lock %s replace flock", (...calls) => {
+  expect(load(calls.map(guarded)).jobs).toHaveLength(2);
+});
+
+test.each([
+  "holdfast lock a -- sh -c 'cd /srv && flock /a two'",
+  "flock /a -c 'cd /srv && holdfast lock a -- two'",
+  "(flock 9; holdfast lock a -- two) 9>/a",
+  "flock /a docker exec app holdfast lock a -- two",
+  "HF='holdfast lock --try'; $HF a -- flock /a two",
+  "$HOLDFAST lock a -- flock /a two",
+  "holdfast once job --every 1m -- holdfast lock a -- flock /a two",
+])("%s holds its lock for flock's command", command => {
+  expect(load([guarded("a", 1), command]).jobs).toHaveLength(2);
+});
+
+test.each([
+  "holdfast lock a -- prepare && flock /a two",
+  "sh -c 'holdfast lock a -- prepare; flock /a two'",
+  "sh -c '(flock 9; two) 9>/a'; holdfast lock a -- report",
+  "holdfast elect a -- flock /a two",
+  "other lock a -- flock /a two",
+])("%s does not hold its lock for flock's command", command => {
+  expect(() => load([guarded("a", 1), command])).toThrow(
+    "in line 6, flock's command runs under no",
+  );
+});
+
+test("every two lines need a common lock", () => {
+  expect(() => load(["a b", "a", "b"].map(guarded))).toThrow(/^line 6 and line 7 share/);
+});
+
+test("readers may share a lock that excludes the writer", () => {
+  const readers = ["one", "two"].map(name => `holdfast lock a --shared -- flock -s /a ${name}`);
+  expect(load([...readers, guarded("a", 3)]).jobs).toHaveLength(3);
 });
 
 test("a variable of the host is compared by its name", () => {
