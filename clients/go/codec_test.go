@@ -92,49 +92,6 @@ func TestDecodeKeepsLargeIntegersAndNoOtherNumberChangesItsType(t *testing.T) {
 	wantEqual(t, "30 digits", must(decodeJSON[any]([]byte(huge))), any(json.Number(huge)))
 }
 
-// withTag returns a struct whose unexported field has a tag, which go vet rejects in source code.
-func withTag(tag reflect.StructTag, amount int) any {
-	value := reflect.ValueOf(struct{ ID, amount int }{1, amount})
-	fields := reflect.VisibleFields(value.Type())
-	fields[1].Tag = tag
-	return value.Convert(reflect.StructOf(fields)).Interface()
-}
-
-func TestEncodeRejectsDataInAnUnexportedFieldWithAJSONName(t *testing.T) {
-	type holder struct{ Any any }
-	type attributes map[int]any
-	order := withTag(`json:"amount,omitempty"`, 5)
-	for _, value := range []any{
-		order, &order, []any{1, order}, map[string]any{"a": order, "b": 1}, map[int]holder{1: {order}},
-		struct{ holder }{holder{order}},
-	} {
-		if _, err := encodeJSON(value); err == nil || !strings.Contains(err.Error(), "field amount") {
-			t.Errorf("the error for %#v is %v, want one about the field amount", value, err)
-		}
-	}
-	type shadowed struct {
-		*treeNode
-		ParentID int `json:"parent"`
-	}
-	cycle := &treeNode{}
-	cycle.Parent = cycle
-	for _, value := range []any{
-		withTag(`json:"amount"`, 0), withTag(``, 5), withTag(`json:"-"`, 5),
-		withTag(`json:",omitempty"`, 5), withTag(`db:"amount"`, 5), shadowed{cycle, 1},
-		struct {
-			attributes
-			ID int
-		}{attributes{1: order}, 1},
-		struct {
-			holder `json:"named"`
-		}{holder{1}},
-	} {
-		if _, err := encodeJSON(value); err != nil {
-			t.Errorf("a %T is rejected: %v", value, err)
-		}
-	}
-}
-
 func TestDecodeMatchesThePublishedNumbers(t *testing.T) {
 	file, err := os.ReadFile("../conformance/numbers.json")
 	if err != nil {

@@ -13,17 +13,15 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
-	"sync"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
 // This file converts queue items and service instances. It fails where encoding/json would silently
-// lose data. Only a value that hints at a loss is inspected in full.
+// lose data. Only a value whose JSON hints at a loss is inspected with reflection.
 
 const (
 	maxExactInteger = 1<<53 - 1
-	maxQuickDepth   = 64  // A deeper value may have a cycle in a part that is not encoded.
 	maxNumberLength = 800 // strconv can misplace the point of a longer number with an exponent.
 )
 
@@ -40,89 +38,11 @@ func encodeJSON(value any) ([]byte, error) {
 			return encoded, checkEncodable(reflect.ValueOf(value))
 		}
 	}
-	if mayHideTaggedField(reflect.ValueOf(value), 0) {
-		return encoded, checkEncodable(reflect.ValueOf(value))
-	}
 	return encoded, nil
 }
 
-// mayHideTaggedField reports whether v needs checkEncodable, which is much slower, because it may
-// contain an unexported field with a JSON name. Such a field leaves no hint in the JSON.
-func mayHideTaggedField(v reflect.Value, depth int) bool {
-	if depth > maxQuickDepth {
-		return true
-	}
-	found := false
-	switch v.Kind() {
-	case reflect.Interface, reflect.Pointer:
-		return mayHideTaggedField(v.Elem(), depth+1)
-	case reflect.Struct:
-		layout := layoutOf(v.Type())
-		found = layout.hidesTaggedField
-		for i := 0; !found && i < len(layout.nested); i++ {
-			found = mayHideTaggedField(v.Field(layout.nested[i]), depth+1)
-		}
-	case reflect.Slice, reflect.Array:
-		for i := 0; !found && i < v.Len() && canNest(v.Type().Elem()); i++ {
-			found = mayHideTaggedField(v.Index(i), depth+1)
-		}
-	case reflect.Map:
-		if v.Len() == 0 || !canNest(v.Type().Elem()) {
-			return false
-		}
-		if !v.CanInterface() {
-			return true
-		}
-		if object, ok := v.Interface().(map[string]any); ok { // Reflection would allocate.
-			for _, part := range object {
-				found = found || mayHideTaggedField(reflect.ValueOf(part), depth+1)
-			}
-			return found
-		}
-		element := reflect.New(v.Type().Elem()).Elem()
-		for entry := v.MapRange(); !found && entry.Next(); {
-			element.SetIterValue(entry)
-			found = mayHideTaggedField(element, depth+1)
-		}
-	}
-	return found
-}
-
-type structLayout struct {
-	hidesTaggedField bool
-	nested           []int // the indexes of the encoded fields that can contain a struct
-}
-
-var structLayouts sync.Map // from reflect.Type to *structLayout
-
-func layoutOf(t reflect.Type) *structLayout {
-	if known, ok := structLayouts.Load(t); ok {
-		return known.(*structLayout)
-	}
-	layout := &structLayout{}
-	for i := range t.NumField() {
-		field := t.Field(i)
-		layout.hidesTaggedField = layout.hidesTaggedField || isTaggedButUnexported(field)
-		if (field.IsExported() || field.Anonymous) && field.Tag.Get("json") != "-" && canNest(field.Type) {
-			layout.nested = append(layout.nested, i)
-		}
-	}
-	structLayouts.Store(t, layout)
-	return layout
-}
-
-// canNest reports whether a value of type t can contain a struct. The kinds before Array are
-// booleans and numbers.
-func canNest(t reflect.Type) bool { return t.Kind() >= reflect.Array && t.Kind() != reflect.String }
-
-func isTaggedButUnexported(field reflect.StructField) bool {
-	tag := field.Tag.Get("json")
-	return !field.IsExported() && tag != "" && tag != "-" && tag[0] != ','
-}
-
-// checkEncodable fails if v contains invalid UTF-8, a struct that hides all its data, as most
-// errors do, or data in an unexported field with a JSON name. It visits only what encoding/json has
-// encoded, so it meets no cycle.
+// checkEncodable fails if v contains invalid UTF-8, or a struct that hides all its data, as most
+// errors do. It visits only what encoding/json has encoded, so it meets no cycle.
 func checkEncodable(v reflect.Value) (err error) {
 	if !v.IsValid() || encodesItself(v) {
 		return nil
@@ -168,15 +88,10 @@ func checkFields(v reflect.Value, outer []reflect.Type) (err error) {
 	for i := 0; err == nil && i < v.NumField(); i++ {
 		field, part := v.Type().Field(i), v.Field(i)
 		tag := field.Tag.Get("json")
-		inner := reflect.Indirect(part)
-		isEmbedded := field.Anonymous && inner.Kind() == reflect.Struct
-		switch {
+		switch inner := reflect.Indirect(part); {
 		case tag == "-" || isShadowed(field, outer):
-		case isTaggedButUnexported(field) && !isEmbedded && !part.IsZero():
-			err = fmt.Errorf("the field %s of %v has a json tag but is not exported, so JSON would "+
-				"omit it; export the field, or remove the tag", field.Name, v.Type())
 		case strings.Contains(tag, ",omitzero") && definesZero(field.Type): // possibly omitted
-		case isEmbedded:
+		case field.Anonymous && inner.Kind() == reflect.Struct:
 			err = checkFields(inner, append(outer, v.Type()))
 		case field.IsExported():
 			err = checkEncodable(part)
