@@ -29,6 +29,13 @@ def test_a_number_with_a_million_digits_is_checked_and_shortened_in_the_error() 
             JSON.decode(f"9007199254740993{rest}".encode())
 
 
+@pytest.mark.parametrize("key", [1, -1.5, 1e100, True, None])
+def test_keys_that_become_equal_are_rejected(key: object) -> None:
+    assert JSON.encode([{key: 1, "a": 2}])
+    with pytest.raises(ValueError, match="equal in JSON"):
+        JSON.encode([{key: 1, json.dumps(key): 2}])
+
+
 def test_a_byte_order_mark_is_ignored() -> None:
     assert JSON.decode("\ufeff[1.5]".encode()) == [1.5]
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Callable, Generic, Union
 
@@ -19,16 +20,26 @@ else:
 
 #: The maximum size of a value.
 VALUE_BYTES = 1_572_864
+#: Matches the keys that `json.dumps` may have converted from a number, a boolean or None.
+_CONVERTED_KEY = re.compile(r'"(?:[-\d][\d.e+-]*|true|false|null)": ')
 
 
 def to_json(value: Any) -> str:
     """Encodes `value` as JSON.
 
-    Raises ValueError for NaN and infinity, which clients in other languages cannot parse.
+    Raises ValueError for NaN and infinity, which clients in other languages cannot parse, and
+    for two keys of a dict that become the same string.
     """
     text = json.dumps(value, allow_nan=False)
+    if _CONVERTED_KEY.search(text):
+        json.loads(text, object_pairs_hook=_check_keys)
     # Programs may compare stored bytes, so only a value that would be rejected is shortened.
     return text if len(text) <= VALUE_BYTES else to_short_json(value)
+
+
+def _check_keys(pairs: list[tuple[str, Any]]) -> None:
+    if len(dict(pairs)) < len(pairs):
+        raise ValueError('two keys of a dict, such as 1 and "1", are equal in JSON; use str keys')
 
 
 def to_short_json(value: Any) -> str:

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonGenerator;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
+import com.fasterxml.jackson.core.StreamWriteFeature;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -21,7 +22,11 @@ import java.util.Map;
 final class Json {
   /** Jackson interns names in a map that the application shares, and whose writers take locks. */
   private static final JsonFactory FACTORY =
-      JsonFactory.builder().disable(JsonFactory.Feature.INTERN_FIELD_NAMES).build();
+      JsonFactory.builder()
+          .disable(JsonFactory.Feature.INTERN_FIELD_NAMES)
+          // Different keys of a map, such as 1 and "1", can become the same name.
+          .enable(StreamWriteFeature.STRICT_DUPLICATE_DETECTION)
+          .build();
 
   /** From this magnitude on, a double cannot hold every integer. */
   private static final double LARGE = 0x1p53;

@@ -34,6 +34,13 @@ class NumbersTest {
   }
 
   @Test
+  void rejectsANumericKeyThatEqualsAnotherKeyAsText() throws Exception {
+    assertThat(JSON.decode(JSON.encode(Map.of(1, "a")))).isEqualTo(Map.of("1", "a"));
+    assertThatThrownBy(() -> JSON.encode(Map.of(1, "a", "1", "b")))
+        .hasMessageContaining("Duplicate field '1'");
+  }
+
+  @Test
   void deliversEveryLargeDouble() throws Exception {
     var random = new Random(1);
     for (int exponent = 53; exponent <= Double.MAX_EXPONENT; exponent++) {
