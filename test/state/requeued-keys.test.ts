@@ -133,6 +133,7 @@ describe.each([
       q.configure({ blockOnDead: false });
       q.nack(q.claim(), "dead");
       q.push("-3/g", REPLACE);
+      expect(q.values()).toBe("-1 -3");
       q.ack(q.claim());
       expect([requeue(q), q.values()]).toMatchObject([{ count: 0, skipped: 1 }, "-1"]);
     });
@@ -145,6 +146,7 @@ describe.each([
       q.push("-3", options);
       q.ack(q.claim());
       q.format = ENTRY_FORMAT;
+      q.configure({});
       return q;
     }
 
@@ -162,6 +164,14 @@ describe.each([
       requeue(q, "-1");
       expect([q.push("-4", plain), q.claim()]).toMatchObject([DUPLICATE, "-1"]);
       expect([q.push("-5", plain), q.values()]).toMatchObject([{ duplicates: [] }, "-1 -2 -5"]);
+    });
+
+    it("is skipped although it blocks, while an item of another group has its key", () => {
+      const q = new Queue(reloads, {}, SINCE.requeueChecksKeys - 1);
+      q.configure({ blockOnDead: true });
+      kill(q, "-1/g").push("-2/h", UNIQUE);
+      q.format = ENTRY_FORMAT;
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 0, skipped: 1 }, "-2"]);
     });
 
     it("shares the key with a later item of the group that it blocks", () => {
