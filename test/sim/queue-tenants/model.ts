@@ -171,8 +171,9 @@ export class TenantModel {
     if (command.kind === "queue.nack") this.#failed(this.#claimOf(command.token), command);
     if (command.kind !== "queue.purge" && command.kind !== "queue.requeue") return;
     for (const item of command.ids.flatMap(id => backlog.get(id) ?? [])) {
-      if (command.kind === "queue.purge") this.#remove(item, "deleted");
-      else if (item.state !== "dead" || keys.requeue(item)) backlog.requeue(item);
+      if (command.kind === "queue.purge") {
+        if (item.state === "dead" || !command.onlyDead) this.#remove(item, "deleted");
+      } else if (item.state !== "dead" || keys.requeue(item)) backlog.requeue(item);
       else sometimes("a requeue skipped an item");
     }
   }
