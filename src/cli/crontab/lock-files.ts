@@ -21,6 +21,10 @@ const OPTION_WITH_VALUE = /^(?:-[a-zA-Z]*[wE]|--(?:timeout|wait|conflict-exit-co
 const MODE_OPTION = /^(?:-[a-zA-Z]*([sxeu])|--(?=(?:shared|exclusive|unlock)$)(.))/;
 /** Such a path or lock name is different for each job or each run. */
 const OWN_NAME = /\$\$|\$\{?(?:HOLDFAST_|RANDOM)|mktemp/;
+/** A lock with such a name excludes nothing on another host. */
+const HOST_NAME = /\$\{?HOST(?:NAME)?\b|(?:\$\(|`)\s*(?:hostname|uname)/;
+/** These commands only prepare a script's work, or give it up. */
+const NO_WORK = /^(?:cd|echo|exit|export|flock|set|source|umask|\.|[{}]|)$/;
 
 interface LockFile {
   readonly path: string;
@@ -102,7 +106,7 @@ function locksOfCommand(words: string[], text: string, shell: Shell, depth: numb
     const [, name, value = ""] = ASSIGNMENT.exec(words[at] ?? "") ?? [];
     const call = name === undefined ? readLockCall(words, at) : null;
     if (call !== null) {
-      own.push(...call.locks.filter(lock => !OWN_NAME.test(lock.name)));
+      own.push(...call.locks.filter(({ name }) => !OWN_NAME.test(name) && !HOST_NAME.test(name)));
       at = call.dashesAt;
     } else if (!isLocal) continue;
     else if (name !== undefined) shell.variables.set(name, value);
@@ -122,11 +126,21 @@ function locksOfCommand(words: string[], text: string, shell: Shell, depth: numb
   return { files: [...files.map(file => ({ ...file, guards: locks })), ...inner], locks };
 }
 
+function isWork(words: readonly string[]): boolean {
+  const program = words.find(word => !ASSIGNMENT.test(word) && word !== "exec") ?? "";
+  return !NO_WORK.test(baseName(program));
+}
+
 function locksOfScript(text: string, shell: Shell, depth: number): Locks {
-  const commands = (depth > MAX_DEPTH ? [] : commandsOf(text)).map(written =>
-    locksOfCommand(wordsOf(written, shell), text, shell, depth),
+  const commands = (depth > MAX_DEPTH ? [] : commandsOf(text)).map(written => {
+    const words = wordsOf(written, shell);
+    return { ...locksOfCommand(words, text, shell, depth), isWork: isWork(words) };
+  });
+  // A lock covers the script only if all of the script's work runs under it.
+  const [first, ...others] = commands.filter(one => one.isWork || one.locks.length > 0);
+  const locks = (first?.locks ?? []).filter(({ name, mode }) =>
+    others.every(one => one.locks.some(lock => lock.name === name && lock.mode === mode)),
   );
-  const locks = commands.flatMap(command => command.locks);
   const files = commands.flatMap(command => command.files);
   return {
     files: files.map(file => (file.isDescriptor ? { ...file, guards: locks } : file)),
