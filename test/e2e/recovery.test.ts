@@ -172,6 +172,7 @@ test("in an earlier format, a queue with keepDeadMs waits for the end of the hol
     code: 1,
     err: expect.stringContaining("with keepDeadMs have not run"),
   });
+  expect(oneLine((await run("recovery", "status")).out)).toContain("with keepDeadMs have not run");
   // The rejected claim must not delay the client's other writes.
   await hf.kv.put("unrelated", "1");
   expect(await queue.inspect()).toMatchObject({ ready: 1, claimed: 0 });

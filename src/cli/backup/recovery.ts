@@ -63,6 +63,12 @@ const HOLD_ADVICE =
   `${SET}. Then, or if you use no sequences, run holdfast recovery release-sequences. Until then, ` +
   "queue items and runs that need a number fail, and can use up their attempts.";
 
+const heldQueuesText = (count: number): string =>
+  `the workers of ${plural(count, "queue")} with keepDeadMs have not run since the restore, so ` +
+  "their sequences may be missing from the list; if you have set all their sequences, or they use " +
+  "none, run release-sequences with --force; to let them run first, find the queues with holdfast " +
+  "why, and configure them with --keep-dead forever";
+
 async function showStatus({ client, json, print, printJson }: Context): Promise<number> {
   const { restore } = await client.call("recovery.get", {});
   const isRecovering = restore !== undefined && (restore.holdsSequences || restore.quietForMs > 0);
@@ -74,6 +80,8 @@ async function showStatus({ client, json, print, printJson }: Context): Promise<
     if (restore.holdsSequences) parts.push(paragraph(HOLD_ADVICE));
     else if (isRecovering && restore.jumpingSequences !== undefined)
       parts.push(paragraph(jumpText(restore.jumpingSequences)));
+    if (restore.heldQueues !== undefined)
+      parts.push(paragraph(`Note that ${heldQueuesText(restore.heldQueues)}.`));
     if (sequences.length > 0) parts.push(sequenceTable(sequences));
     print(parts.join("\n\n"));
   }
@@ -166,11 +174,7 @@ async function objectionToRelease({ client, json, print }: Context): Promise<str
       "workers have not run since the restore, so their sequences may be missing from the list; " +
       "end the quiet time, let them run, and check holdfast recovery status, or use --force"
     );
-  return restore.heldQueues === undefined
-    ? null
-    : `the workers of ${plural(restore.heldQueues, "queue")} with keepDeadMs have not run since ` +
-        "the restore, so their sequences may be missing from the list; if you have set all their " +
-        "sequences, or they use none, use --force; to let them run first, use holdfast upgrade finalize";
+  return restore.heldQueues === undefined ? null : heldQueuesText(restore.heldQueues);
 }
 
 /** The cluster cannot tell why an item has failed, so every queue with dead items is listed. */
@@ -190,6 +194,13 @@ async function deadItemsText(client: Client): Promise<string> {
   return `\n\n${paragraph(advice)}\n\n${table(["QUEUE", "DEAD"], rows)}`;
 }
 
+async function release(client: Client, options: UpdateOptions): Promise<void> {
+  // A node of the previous release holds no queues, and would reject the parameter.
+  const { restore } = await client.call("recovery.get", {});
+  const forced = options.force === true && restore?.heldQueues ? { releaseQueues: true } : {};
+  await client.call("recovery.update", { releaseSequences: true, ...forced, ...audited(options) });
+}
+
 function releaseSequences(): Command {
   const command = clusterCommand("release-sequences", "End the hold on sequences after a restore.")
     .option("--force", "even in the quiet time, and even if some sequences have not been set")
@@ -200,7 +211,7 @@ function releaseSequences(): Command {
       const { client, json, print, printJson, say } = context;
       const objection = options.force === true ? null : await objectionToRelease(context);
       if (objection !== null) say(`nothing was released, because ${objection}`);
-      else await client.call("recovery.update", { releaseSequences: true, ...audited(options) });
+      else await release(client, options);
       if (json) printJson({ released: objection === null });
       else if (objection === null) print(RELEASED + (await deadItemsText(client)));
       return objection === null ? EXIT.done : EXIT.negative;

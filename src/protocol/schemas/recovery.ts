@@ -53,6 +53,9 @@ export const RECOVERY_OPERATIONS = {
       releaseSequences: Type.Optional(
         flag("Ends the hold. Every sequence continues at its next number, even if it was not set."),
       ),
+      releaseQueues: Type.Optional(
+        flag("Required to end the hold while `heldQueues` is set, as their workers have not run."),
+      ),
       by: Type.Optional(text("Who is making the change, for the audit log.")),
       why: Type.Optional(remark("The reason, for the audit log.")),
     }),

@@ -90,7 +90,8 @@ export class Operator extends ClientProcess {
     }
     if (!isHeld) return;
     for (const name of SEQUENCES) freed.add(name);
-    await this.#must({ op: "recovery.update", params: { releaseSequences: true } });
+    const params = { releaseSequences: true, releaseQueues: true };
+    await this.#must({ op: "recovery.update", params });
   }
 
   async #set(name: string): Promise<void> {

@@ -5,7 +5,9 @@ import { countHeldQueues, countJumpingSequences } from "../../../state/index.js"
 import { reading, writing } from "../../kernel/calls/call.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
+import { denialOfCaller } from "../../kernel/permissions/authorize.js";
 import { anyUser } from "../../kernel/permissions/operation-permissions.js";
+import { invalid } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
 
 export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
@@ -24,15 +26,27 @@ export function restoreView(core: ReplicaCore): ResultOf<"recovery.get"> {
   return { restore: { atMs, dataAtMs, sinceMs, quietForMs, ...optional, holdsSequences } };
 }
 
+/** A sequence that only those workers use is not listed yet, and would start at 1 again. */
+const QUEUES_ARE_HELD = invalid(
+  "releaseQueues",
+  "the workers of queues with keepDeadMs have not run since the restore; set all their " +
+    "sequences, and run holdfast recovery release-sequences --force with the nodes' release",
+);
+
 const update = writing<"recovery.update">(
-  ({ quietMs, holdSequences, releaseSequences }) => ({
-    kind: "system.recover",
-    ...given({
-      quietMs,
-      holdsSequences: holdSequences || undefined,
-      releasesSequences: releaseSequences || undefined,
-    }),
-  }),
+  ({ quietMs, holdSequences, releaseSequences, releaseQueues }, { core, caller }) => {
+    const isEarly = releaseSequences && !releaseQueues && countHeldQueues(core.machine.state) > 0;
+    // The log rejects a caller without permission.
+    if (isEarly && denialOfCaller(core, caller, "admins") === null) return QUEUES_ARE_HELD;
+    return {
+      kind: "system.recover",
+      ...given({
+        quietMs,
+        holdsSequences: holdSequences || undefined,
+        releasesSequences: releaseSequences || undefined,
+      }),
+    };
+  },
   (result, { core }) => (result.kind === "configured" ? restoreView(core) : null),
 );
 

@@ -36,7 +36,8 @@ test("a queue with keepDeadMs delivers nothing, and says why, until the hold end
     s.result(s.call("diagnosis.list", {})).findings.filter(one => /billing|empty/.test(one.name));
   expect(ofQueue()).toMatchObject([{ name, code: "sequences-held", severity: "warning" }]);
 
-  s.result(s.call("recovery.update", { releaseSequences: true }));
+  expect(s.code(s.call("recovery.update", { releaseSequences: true }))).toBe("INVALID_PARAMETER");
+  s.result(s.call("recovery.update", { releaseSequences: true, releaseQueues: true }));
   s.loop.advance(100);
   expect(s.result(claim()).items).toHaveLength(1);
   expect(s.result(s.call("recovery.get", {})).restore).not.toHaveProperty("heldQueues");
@@ -53,8 +54,10 @@ test("a waiting worker gets no item if the queue is given keepDeadMs during the 
 
 test("a caller without permission does not learn that the queue waits", () => {
   const { s, claim } = restored();
+  s.result(s.call("user.add", { user: "root", password: "a long secret" }));
   s.result(s.call("auth.configure", { mode: "on" }));
   expect(s.code(claim())).toBe("NOT_AUTHENTICATED");
+  expect(s.code(s.call("recovery.update", { releaseSequences: true }))).toBe("NOT_AUTHENTICATED");
 });
 
 test.each([
