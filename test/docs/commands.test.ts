@@ -18,6 +18,7 @@ const FOREIGN_FLAGS: ReadonlySet<string> = new Set([
   ...["--force-reinstall", "--init", "--no-block"], // pip, Docker and systemctl
   ...["--additional-properties", "--datastore-endpoint"], // OpenAPI Generator and k3s
   ...["--enable-threads", "--lazy-apps"], // uWSGI
+  "--reuse-values", // Helm
 ]);
 
 /** Matches `holdfast` where a shell, systemd or `npx` would run it, up to the end of the line. */

@@ -240,6 +240,7 @@ export class Truth implements MachineOutput, Conditions {
     const { state, clusterTimeMs } = this.machine;
     const { workQueues } = state;
     const queue = workQueues.get(TENANTS_QUEUE);
+    this.tenants.keys.useFormat(this.machine.entryFormat);
     this.tenants.compare(clusterTimeMs, id => (queue && workQueues.item(queue, id)) !== undefined);
     this.tenants.entryOver(clusterTimeMs);
     this.latest.compare();
@@ -301,7 +302,7 @@ export class Truth implements MachineOutput, Conditions {
   #answerTenants(command: Command, result: CommandResult, again: boolean): void {
     const { state, clusterTimeMs } = this.machine;
     const claimed = result.kind === "claimed" ? claimedItems(state, result) : [];
-    this.tenants.backlog.useFormat(state.entryFormat);
+    this.tenants.keys.useFormat(state.entryFormat);
     this.tenants.answered(clusterTimeMs, { command, result, again, claimed });
   }
 
@@ -351,7 +352,7 @@ export class Truth implements MachineOutput, Conditions {
     this.items.leaseEnded(lease.id);
     // A private lease is released with its last claim, before the model sees that command.
     if (reason !== "released") {
-      this.tenants.backlog.useFormat(this.machine.entryFormat);
+      this.tenants.keys.useFormat(this.machine.entryFormat);
       this.tenants.leaseEnded(this.machine.clusterTimeMs, lease.id);
       this.latest.leaseEnded(lease.id);
     }

@@ -19,7 +19,7 @@ function play(seed: number, counts: Record<string, number>): void {
 
   for (let step = 1; step < 120; step++) {
     const isNewFormat = q.format === ENTRY_FORMAT;
-    // Only pushes, claims and failures occur at first, so that several dead items precede finalizing.
+    // Nothing is requeued or deleted at first, so that several dead items precede finalizing.
     const dice = random.below(isNewFormat ? 20 : 14);
     const [running] = claimed();
     if (!isNewFormat && step > 25 && items().every(({ dead }) => dead)) {

@@ -158,12 +158,75 @@ describe.each([
       expect([requeue(q), q.claim()]).toMatchObject([{ count: 1 }, "-2"]);
     });
 
-    it("does not drop a push without a mode during its run", () => {
+    it.each([UNIQUE, REPLACE])("stays dead if a later item has its key with %j", options => {
+      const q = kill(new Queue(reloads, {}, SINCE.requeueChecksKeys - 1), "-1 -2", options);
+      q.format = ENTRY_FORMAT;
+      requeue(q, "-2");
+      q.ack(q.claim());
+      expect([requeue(q), superseded(q)]).toMatchObject([{ count: 0, skipped: 1 }, 1]);
+    });
+
+    it("stays dead if it dies after finalizing, while its replacement has the key", () => {
+      const q = new Queue(reloads, {}, SINCE.requeueChecksKeys - 1);
+      q.push("-1", REPLACE);
+      q.claim();
+      q.push("-2", REPLACE);
+      q.format = ENTRY_FORMAT;
+      q.nack("-1", "dead");
+      q.ack(q.claim());
+      expect(requeue(q)).toMatchObject({ count: 0, skipped: 1 });
+    });
+
+    it("is skipped while a finished item's key remains", () => {
+      const q = finalized(UNIQUE);
+      q.push("-4", { ...REPLACE, dedupeMs: 1_000 });
+      q.ack(q.claim());
+      expect(requeue(q)).toMatchObject({ count: 0, skipped: 2 });
+    });
+
+    it.each(["waiting", "running", "retried", "dead"] as const)(
+      "is unaffected by a push without a mode while it is %s",
+      state => {
+        const plain = { dedupeKey, dedupeMs: 0 };
+        const q = finalized(plain);
+        requeue(q, "-1");
+        if (state !== "waiting") q.claim();
+        if (state === "retried") q.nack("-1", "retry", 1_000);
+        if (state === "dead") q.nack("-1", "dead");
+        expect([q.push("-4", plain), q.values()]).toMatchObject([{ duplicates: [] }, "-1 -2 -4"]);
+        expect(requeue(q)).not.toHaveProperty("skipped");
+      },
+    );
+
+    it("without a mode is not marked because a later item without a mode has its key", () => {
+      const q = kill(new Queue(reloads, {}, SINCE.requeueChecksKeys - 1), "-1", { dedupeKey });
+      q.pass(600_000);
+      q.push("-2", { dedupeKey, dedupeMs: 1_000 });
+      q.ack(q.claim());
+      q.format = ENTRY_FORMAT;
+      q.pass(1_000);
+      expect(requeue(q)).toMatchObject({ count: 1 });
+    });
+
+    it("without a mode is not marked because a later item has reclaimed its key", () => {
       const plain = { dedupeKey, dedupeMs: 0 };
-      const q = finalized(plain);
+      const q = new Queue(reloads, {}, SINCE.requeueChecksKeys - 1);
+      q.push("-1", plain);
+      q.claim();
+      kill(q, "-2", plain).format = ENTRY_FORMAT;
+      requeue(q);
+      q.nack("-1", "dead");
+      q.ack(q.claim());
+      expect(requeue(q)).toMatchObject({ count: 1 });
+    });
+
+    it("is skipped although it blocks, if the later item of its group is dead too", () => {
+      const q = kill(new Queue(reloads, {}, SINCE.requeueChecksKeys - 1), "-1/g -2/g");
+      q.configure({ blockOnDead: true });
       requeue(q, "-1");
-      expect([q.push("-4", plain), q.claim()]).toMatchObject([DUPLICATE, "-1"]);
-      expect([q.push("-5", plain), q.values()]).toMatchObject([{ duplicates: [] }, "-1 -2 -5"]);
+      q.nack(q.claim(), "dead");
+      q.format = ENTRY_FORMAT;
+      expect(requeue(q, "-1")).toMatchObject({ count: 0, skipped: 1 });
     });
 
     it("is skipped although it blocks, while an item of another group has its key", () => {
@@ -204,11 +267,8 @@ it("a full state rejects a requeue that would add a key", () => {
   expect(requeue(q)).toMatchObject({ code: "STATE_FULL" });
 });
 
-it.each([
-  [ENTRY_FORMAT, { count: 1_000, more: false, skipped: 12_000 }],
-  [SINCE.requeueChecksKeys - 1, { count: 0, more: false, skipped: 10_000 }],
-])("a requeue without ids ends after the superseded items of format %i", (format, result) => {
-  const q = new Queue(false, {}, format);
+it("a requeue without ids passes over any number of superseded items", () => {
+  const q = new Queue(false, {}, SINCE.requeueChecksKeys - 1);
   const requeueAll = () => q.do({ kind: "queue.requeue", name, ids: [] });
   const killAll = (items: PushedItem[]): void => {
     q.do({ kind: "queue.push", name, items });
@@ -226,8 +286,24 @@ it.each([
     value: "",
     dedupeKey: `${n}`,
   }));
-  for (let round = 0; round < 13; round++) killAll(keyed);
+  for (let round = 0; round < 12; round++) killAll(keyed);
   q.format = ENTRY_FORMAT;
-  expect(requeueAll()).toEqual({ kind: "itemsChanged", ...result });
+  q.pass(1);
+  // Finalizing must not stall the nodes.
+  expect(q.state.workQueues.countLostKeys(name)).toBe(10_000);
+  killAll(keyed);
+  expect(requeueAll()).toEqual({
+    kind: "itemsChanged",
+    count: 1_000,
+    more: false,
+    skipped: 12_000,
+  });
+
+  // Items without a mode are examined, so their number is limited.
+  q.do({ kind: "queue.purgeWaiting", name, ids: [], beforeId: 0 });
+  const plain = keyed.map(({ value, dedupeKey }) => ({ value, dedupeKey, dedupeMs: 0 }));
+  for (let round = 0; round < 11; round++) killAll(plain);
+  killAll(keyed);
+  expect(requeueAll()).toEqual({ kind: "itemsChanged", count: 0, more: false, skipped: 10_000 });
   expect(q.machine.workOfEntry).toBeGreaterThanOrEqual(10_000);
 });

@@ -33,6 +33,7 @@ import { Reports } from "../features/jobs/reports/reports.js";
 import { RunLedger } from "../features/jobs/run-history/ledger.js";
 import { Slots } from "../features/jobs/slots/slots.js";
 import { PartitionSets } from "../features/partitions/sets.js";
+import { markLostKeys } from "../features/queues/lost-keys.js";
 import type { QueueObserver } from "../features/queues/observer.js";
 import { SequenceKeys } from "../features/queues/sequences/keys.js";
 import { Sequences } from "../features/queues/sequences/sequences.js";
@@ -160,7 +161,7 @@ export class ReplicatedState {
       this.limits = rememberedForDay(this.limits);
     if (this.isEmpty && format >= SINCE.randomClusterIds) this.clusterId = CLUSTER_ID.pending;
     if (this.entryFormat < SINCE.requeueChecksKeys && format >= SINCE.requeueChecksKeys)
-      this.workQueues.lastUnmarkedId = this.workQueues.counter;
+      markLostKeys(this);
     const startsBlocking =
       this.entryFormat < SINCE.groupsWaitForDead && format >= SINCE.groupsWaitForDead;
     this.entryFormat = format;

@@ -85,7 +85,7 @@ export class TenantHistory {
   #add(feed: TenantInput["feed"]): void {
     const { appliedIndex: index, entryFormat } = this.#machine;
     const inFormat: TenantInput["feed"] = (model, answered) => {
-      model.backlog.useFormat(entryFormat);
+      model.keys.useFormat(entryFormat);
       feed(model, answered);
     };
     this.#inputs.push({ index, feed: inFormat });

@@ -138,6 +138,16 @@ const KEYS: readonly Bug[] = [
     overrides: { ...KEYED, upgrade: "finalized" },
   },
   {
+    name: "keys: finalizing marks no item that has lost its key",
+    file: `${STATE}/lost-keys.js`,
+    find: "lost.push(item);",
+    replace: ";",
+    withinSeeds: 30,
+    why: "a second requeue runs an older value",
+    by: /was claimed, and is dead|held its key|a cancel reported|find missed/,
+    overrides: { ...KEYED, upgrade: "finalized" },
+  },
+  {
     name: "keys: a key from before tenants drops every tenant's push",
     file: `${STATE}/push-conflicts.js`,
     find: "key.id > workQueues.lastUnmarkedId",

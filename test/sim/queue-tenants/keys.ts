@@ -47,6 +47,27 @@ export class Keys {
     this.#fail = fail;
   }
 
+  /** Call it before each command, and before each comparison with the state. */
+  useFormat(format: number): void {
+    const backlog = this.#backlog;
+    const hadSafeRules = backlog.hasSafeRules;
+    backlog.useFormat(format);
+    if (backlog.hasSafeRules === hadSafeRules) return;
+    for (const item of backlog.all) this.failed(item);
+  }
+
+  /** A key forgets its mode with its item if it has to store a tenant, or if it superseded values. */
+  #hasMode({ item, untilFinished, supersedes, remembersTenant }: Key): boolean {
+    const isGone = this.#backlog.get(item.id) === undefined;
+    return untilFinished && !(isGone && (supersedes || remembersTenant));
+  }
+
+  /** Whether the dead item blocks the group of its key's item. */
+  #isAhead({ hasPlace, group, key }: Known): boolean {
+    const holder = this.holderOf(key);
+    return hasPlace && group !== "" && holder?.group === group && holder.state !== "dead";
+  }
+
   /** Returns undefined if the key is free, or has outlasted its item. */
   holderOf(name = ""): Known | undefined {
     return this.#backlog.get(this.#keys.get(name)?.item.id ?? 0);
@@ -56,8 +77,7 @@ export class Keys {
   originalOf({ dedupeKey = "", dedupeMode }: PushedItem): number | undefined {
     const key = this.#keys.get(dedupeKey);
     if (key === undefined || dedupeMode === "replace") return undefined;
-    const isRunning = this.holderOf(dedupeKey)?.state === "claimed";
-    if (key.isReclaimed && dedupeMode === undefined && isRunning) return undefined;
+    if (key.isReclaimed && dedupeMode === undefined) return undefined;
     return key.untilMs === null && key.item.state === "dead" ? undefined : key.item.id;
   }
 
@@ -98,6 +118,7 @@ export class Keys {
       this.#fail(`a push was wrongly dropped as a duplicate of item ${duplicateOf}`);
 
     const key = this.#keys.get(pushed.dedupeKey ?? "");
+    if (key?.isReclaimed && pushed.dedupeMode === undefined) return;
     const holder = this.holderOf(pushed.dedupeKey);
     const replaces = holder !== undefined && pushed.dedupeMode === "replace";
     const label = pushed.labels?.[LABEL] ?? SHARED;
@@ -140,9 +161,9 @@ export class Keys {
       this.#set(item, { untilFinished: true, untilMs: null, isReclaimed: true });
       this.regained.push(item.key);
     }
-    if (key === undefined || key.item === item || !key.untilFinished) return true;
-    const isAhead = item.hasPlace && this.holderOf(item.key)?.group === item.group;
-    if (key.supersedes || !isAhead || item.group === "") return false;
+    if (key === undefined || key.item === item) return true;
+    if (!this.#hasMode(key)) return item.isMarked || this.holderOf(item.key) !== undefined;
+    if (key.supersedes || !this.#isAhead(item)) return false;
     sometimes("a blocking item was requeued ahead of its key's next item");
     key.earlier = item;
     return true;
@@ -150,13 +171,21 @@ export class Keys {
 
   /** Call it when an attempt has failed. */
   failed(item: Known): void {
-    const hasLeft = item.state === "dead" && !item.hasPlace;
-    if (hasLeft && this.#keys.get(item.key)?.earlier === item) this.#dispossessed.add(item);
+    const key = this.#keys.get(item.key);
+    if (item.state !== "dead" || key === undefined || !this.#backlog.hasSafeRules) return;
+    const isOvertaken =
+      !item.isMarked && this.#hasMode(key) && !key.isReclaimed && key.item.id > item.id;
+    const hasLost =
+      key.earlier === item
+        ? !item.hasPlace
+        : isOvertaken && (key.supersedes || !this.#isAhead(item));
+    if (hasLost) this.#dispossessed.add(item);
   }
 
   take(item: Known, pushed: PushedItem): void {
     if (item.key === "") return;
-    const holder = this.holderOf(item.key);
+    const isIgnored = this.#keys.get(item.key)?.isReclaimed && pushed.dedupeMode === undefined;
+    const holder = isIgnored ? undefined : this.holderOf(item.key);
     const supersedes = this.#supersedes(pushed);
     const dead = holder?.state === "dead" && this.#backlog.hasSafeRules ? holder : undefined;
     const runsFirst = dead?.hasPlace && item.group !== "" && dead.group === item.group;

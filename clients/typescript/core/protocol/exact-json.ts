@@ -77,7 +77,7 @@ function checkPart(part: unknown, pending: object[]): boolean {
 
 /**
  * Returns whether a large number has a fraction, or differs from its double by less than one unit
- * of its last digit, as every printed double does. A finite double limits each bigint to 309 digits.
+ * of its last digit, as every printed double does. A finite double limits a bigint to 309 digits.
  */
 function fitsDouble(token: string): boolean {
   const double = Math.abs(Number(token));

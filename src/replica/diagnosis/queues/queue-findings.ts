@@ -234,7 +234,7 @@ function expiryText(
 const repairText = (superseded: number): string =>
   superseded === 0
     ? "requeue or delete the items."
-    : `delete the ${plural(superseded, "item")} that the listing marks as superseded, before you requeue any other. A superseded item would run an outdated value, because its key was pushed again.`;
+    : `delete the ${plural(superseded, "item")} that the listing marks as superseded, before you requeue any other. A superseded item has an outdated value, because its key was pushed again.`;
 
 function deadItems(
   state: ObservedState,

@@ -18,7 +18,7 @@ import {
   reviveInPlace,
   successorOf,
 } from "./latest.js";
-import { isEarlierItem } from "./lost-keys.js";
+import { hasJustLostKey } from "./lost-keys.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -160,8 +160,7 @@ function retryOrDie(
   if (waitMs === null) {
     const blocks = wouldBlock(queue, item);
     const died = { ...free, dead: true, blocks };
-    // Outside its group, an earlier item would no longer run before the item that has its key.
-    const dead = !blocks && isEarlierItem(state, item) ? withLostKey(died) : died;
+    const dead = hasJustLostKey(state, died) ? withLostKey(died) : died;
     transition(state, queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
     reportAttempt(state, queue, item, "dead", given);

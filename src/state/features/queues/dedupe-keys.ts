@@ -34,11 +34,22 @@ export function holderOf(
   return key && { key, item: workQueues.item(queue, key.id) };
 }
 
+/**
+ * A push without a mode ignores the item of a reclaimed key, because that item probably had no mode
+ * either, and its first claim would then have freed the key.
+ */
+export const asMetBy = (
+  { dedupeMode }: PushedItem,
+  holder: KeyHolder | undefined,
+): KeyHolder | undefined =>
+  holder?.key.isReclaimed && dedupeMode === undefined
+    ? { key: holder.key, item: undefined }
+    : holder;
+
 /** A dead item keeps its key so that it can be found, but does not make a later push redundant. */
 export function isDuplicate({ dedupeMode }: PushedItem, { key, item }: KeyHolder): boolean {
   if (dedupeMode === "replace" || dedupeMode === "latest") return false;
-  // The item may have had no mode either, in which case its claim would have freed the key.
-  if (key.isReclaimed && dedupeMode === undefined && item?.token) return false;
+  if (key.isReclaimed && item === undefined) return false;
   return !(key.untilFinished && key.untilMs === 0 && item?.dead);
 }
 

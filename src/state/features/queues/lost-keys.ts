@@ -7,17 +7,21 @@
  * order. The key then covers both items: it names the later item, and links to the *earlier* item
  * for as long as that item is in the group. If the later item is deleted, the key returns.
  *
- * Earlier formats stored no mark, and an item does not record its mode. An item from those formats
- * may therefore have lost its key, so it *reclaims* a free key when it is requeued.
+ * Earlier formats stored no mark, and an item does not record its mode. Finalizing marks the items
+ * whose keys still show the loss. Any other item from those formats may have lost its key too, so
+ * it *reclaims* a free key when it is requeued.
  */
 
 import { charged } from "../../core/budget/size.js";
 import { dedupeKeySurcharge } from "../../core/budget/surcharges.js";
 import { SINCE } from "../../kernel/formats.js";
 import type { ReadonlyState, ReplicatedState } from "../../machine/replicated-state.js";
-import { isInGroup, type QueueItem } from "./item.js";
+import { isInGroup, type QueueItem, withLostKey } from "./item.js";
 import type { WorkQueue } from "./work-queue.js";
 import { isLatest, type TakenKey } from "./work-queues.js";
+
+/** Marking so many items takes about 0.1 s. This limit is part of the log entry format. */
+const MAX_MARKED = 10_000;
 
 /** Returns the item that runs before the key's item, if there still is such an item. */
 export function earlierItemOf(
@@ -32,9 +36,6 @@ export function earlierItemOf(
 const keyOf = ({ workQueues }: ReadonlyState, item: QueueItem): TakenKey | undefined =>
   item.dedupeKey === "" ? undefined : workQueues.takenKey(workQueues.ofItem(item), item.dedupeKey);
 
-export const isEarlierItem = (state: ReadonlyState, item: QueueItem): boolean =>
-  item.group !== "" && keyOf(state, item)?.earlierId === item.id;
-
 /** `key` is the record of the dead item's key, if that key is taken. */
 function allowsRequeue(
   { workQueues }: ReadonlyState,
@@ -42,17 +43,44 @@ function allowsRequeue(
   key: TakenKey | undefined,
 ): boolean {
   if (item.hasLostKey) return false;
-  if (!excludes(key, item)) return true;
+  if (key === undefined || key.id === item.id) return true;
   const holder = workQueues.item(workQueues.ofItem(item), key.id);
-  return item.blocks && holder?.group === item.group && !isLatest(key);
+  // A key without a mode promises nothing, but a key that has outlasted its item can have had a
+  // mode, and cannot be reclaimed.
+  if (!key.untilFinished) return holder !== undefined || item.id > workQueues.lastUnmarkedId;
+  return item.blocks && holder?.group === item.group && !holder.dead && !isLatest(key);
 }
 
-/** A key without a mode does not promise that only one of its items runs. */
-const excludes = (key: TakenKey | undefined, { id }: QueueItem): key is TakenKey =>
-  key?.untilFinished === true && key.id !== id;
+/** Whether a dead item without a mark needs one, because its key now covers only a later item. */
+export function hasJustLostKey(state: ReadonlyState, dead: QueueItem): boolean {
+  const key = keyOf(state, dead);
+  if (key === undefined || key.id <= dead.id) return false;
+  if (key.earlierId === dead.id) return !dead.blocks;
+  const isUnmarked = dead.id <= state.workQueues.lastUnmarkedId;
+  const hasMode = key.untilFinished === true && !key.isReclaimed;
+  return isUnmarked && hasMode && !allowsRequeue(state, dead, key);
+}
 
 export const mayBeRequeued = (state: ReadonlyState, dead: QueueItem): boolean =>
   state.entryFormat < SINCE.requeueChecksKeys || allowsRequeue(state, dead, keyOf(state, dead));
+
+/** Called for the first entry of the format that stores the marks. */
+export function markLostKeys(state: ReplicatedState): void {
+  const { workQueues } = state;
+  workQueues.lastUnmarkedId = workQueues.counter;
+  const lost: QueueItem[] = [];
+  for (const record of workQueues.records.values("", null)) {
+    const queue = workQueues.ofItem({ queue: record.number });
+    if (queue.counts.dead === 0 || queue.dedupeKeys + queue.latestKeys === 0) continue;
+    workQueues.scanItems(queue, "dead", 0, item => {
+      if (lost.length === MAX_MARKED) return false;
+      if (hasJustLostKey(state, item)) lost.push(item);
+      return true;
+    });
+  }
+  // A dead item is in no claim order, so `transition` would only wake the workers.
+  for (const item of lost) workQueues.store(workQueues.ofItem(item), item, withLostKey(item));
+}
 
 /** Plans the changes to keys that the dead items of one requeue need. */
 export class RequeuedKeys {
@@ -83,7 +111,7 @@ export class RequeuedKeys {
         isReclaimed: true,
       });
       this.growth += charged(state, state.workQueues.keyGrowth(key), dedupeKeySurcharge(key));
-    } else if (excludes(taken, item)) {
+    } else if (taken?.untilFinished && taken.id !== id) {
       this.#planned.set(key, { ...taken, earlierId: id });
     }
     return true;

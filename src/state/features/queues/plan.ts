@@ -13,7 +13,7 @@ import { type Refusal, refuse } from "../../kernel/command/result.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { remove } from "./changes.js";
 import type { ItemAckedResult, PushedResult } from "./declarations.js";
-import { holderOf, isDuplicate } from "./dedupe-keys.js";
+import { asMetBy, holderOf, isDuplicate } from "./dedupe-keys.js";
 import { endClaimLease } from "./due.js";
 import { NO_NUMBERS, numbersBytes, type QueueItem } from "./item.js";
 import { checkPushed, push } from "./push.js";
@@ -97,7 +97,7 @@ export class QueuePlan implements ClaimedItems {
     this.#steps.push(() => {
       const queue = state.workQueues.open(name);
       for (const item of items) {
-        const holder = holderOf(state, queue, item.dedupeKey);
+        const holder = asMetBy(item, holderOf(state, queue, item.dedupeKey));
         if (holder !== undefined && isDuplicate(item, holder)) {
           duplicates.push(ids.length);
           ids.push(holder.key.id);

@@ -41,7 +41,7 @@ function checkNoEarlierItem(
   if (earlierItemOf(state, queue, key) === undefined) return null;
   return invalidBecause(
     "dedupeMode",
-    "this key has two unfinished items that were pushed with another mode; let the first finish, or cancel the key",
+    "this key has two items in one group, and the first has not finished; requeue or purge that item if it is dead, or cancel the key",
   );
 }
 

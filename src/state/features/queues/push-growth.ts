@@ -11,6 +11,7 @@ import { type Refusal, refuse } from "../../kernel/command/result.js";
 import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import {
+  asMetBy,
   effectOn,
   holderOf,
   inKeysGroup,
@@ -83,7 +84,7 @@ export class PushGrowth {
   countPushed(name: string, items: readonly PushedItem[]): Refusal | null {
     const change = this.#changeOf(name);
     for (const pushed of items) {
-      const holder = this.#holderOf(change, pushed);
+      const holder = asMetBy(pushed, this.#holderOf(change, pushed));
       const refused = checkConflicts(this.#state, change.queue, pushed, holder);
       if (refused !== null) return refused;
       if (holder !== undefined && isDuplicate(pushed, holder)) continue;

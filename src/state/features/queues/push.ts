@@ -19,7 +19,6 @@ import {
   withLostKey,
 } from "./item.js";
 import { firstDelayMs, restartedDelayMs, reviveInPlace, withNewValue } from "./latest.js";
-import { isEarlierItem } from "./lost-keys.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -160,8 +159,9 @@ export function push(
   const item = isChanged ? earlier : createItem(state, queue, pushed);
 
   // The key comes first, because it decides whether a new item is a successor.
+  const key = item.dedupeKey === "" ? undefined : newKey(state, item, pushed, holder);
   if (holder !== undefined) workQueues.freeKey(holder.key);
-  if (item.dedupeKey !== "") workQueues.takeKey(newKey(state, item, pushed, holder));
+  if (key !== undefined) workQueues.takeKey(key);
 
   if (isChanged) {
     changeItem(state, queue, item, pushed);
@@ -171,7 +171,7 @@ export function push(
     addItem(state, queue, item);
     remove(state, queue, earlier, "deleted");
   } else {
-    if (earlier !== undefined) noteLostKey(state, queue, earlier);
+    if (earlier !== undefined && !key?.earlierId) noteLostKey(state, queue, earlier);
     addItem(state, queue, item);
   }
   return item.id;
@@ -179,8 +179,7 @@ export function push(
 
 function noteLostKey(state: ReplicatedState, queue: WorkQueue, item: QueueItem): void {
   if (state.entryFormat < SINCE.requeueChecksKeys) state.workQueues.observer.itemSuperseded(item);
-  else if (item.dead && !isEarlierItem(state, item))
-    transition(state, queue, item, withLostKey(item));
+  else if (item.dead) transition(state, queue, item, withLostKey(item));
 }
 
 function createItem(state: ReplicatedState, queue: WorkQueue, pushed: PushedItem): QueueItem {

@@ -333,7 +333,8 @@ export class WorkQueues {
 
   /**
    * Stores the change of an item, and keeps counts, claims and deadlines consistent. Only
-   * `transition` and the snapshot loader may call it, because they maintain the claim order.
+   * `transition` and the snapshot loader may change a living item, because they maintain the claim
+   * order.
    */
   store(queue: WorkQueue, prev: QueueItem | null, item: QueueItem | null): void {
     const either = (item ?? prev) as QueueItem;

@@ -1,7 +1,7 @@
 /**
- * The claimed and dead items that have lost their dedupe keys to later pushes. The state records that
- * only since format 13, so a node knows only those earlier cases that it has seen. A requeue can
- * still run the older values of those earlier cases.
+ * The claimed and dead items that have lost their dedupe keys to later pushes. The state records
+ * that only since format 13, so a node also remembers the earlier cases that it has seen. Only the
+ * state's marks keep a requeue from running an older value.
  */
 import type { QueueItem } from "../item.js";
 
