@@ -71,12 +71,11 @@ export {
 export { isSecretName, maskSecrets } from "./secrets.js";
 export type { EndReason, GrantRef, Guard, Holder, KeyRecord, Leader } from "./shapes.js";
 export {
-  decodeText,
-  encodingOf,
   fileBytes,
   fileText,
+  hasByteOrderMark,
   MAX_TOKEN_FILE_BYTES,
-  markedEncoding,
+  NOT_UTF_8,
   pemText,
   tokenText,
   withoutInvisible,

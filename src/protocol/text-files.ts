@@ -1,83 +1,43 @@
 /**
- * Decodes the text files that users pass to a node, a command or a client. Editors on Windows add a
- * byte order mark and CRLF line endings, and PowerShell's `>` writes UTF-16. This module imports
- * nothing, so that nodes, commands and clients can all use it.
+ * Decodes the text files that users pass to a node, a command or a client. A file is UTF-8, with or
+ * without a byte order mark, and with any line ending. This module imports nothing, so that nodes,
+ * commands and clients can all use it.
  */
 declare const TextDecoder: new (
   encoding: string,
-  options?: { readonly fatal?: boolean; readonly ignoreBOM?: boolean },
+  options: { readonly fatal: boolean },
 ) => { decode(bytes: Uint8Array): string };
-declare const TextEncoder: new () => { encode(text: string): Uint8Array };
 
-export type TextEncoding = "UTF-8" | "UTF-16LE" | "UTF-16BE" | "UTF-32";
-
-/**
- * Byte order marks. UTF-32LE must be tried first, because its mark begins with the mark of
- * UTF-16LE.
- */
-const MARKS: readonly (readonly [encoding: TextEncoding, mark: readonly number[]])[] = [
-  ["UTF-32", [0xff, 0xfe, 0, 0]],
-  ["UTF-32", [0, 0, 0xfe, 0xff]],
-  ["UTF-8", [0xef, 0xbb, 0xbf]],
-  ["UTF-16LE", [0xff, 0xfe]],
-  ["UTF-16BE", [0xfe, 0xff]],
+const MARKS = [
+  [0xef, 0xbb, 0xbf],
+  [0xff, 0xfe],
+  [0xfe, 0xff],
 ];
 
-/** Returns the encoding that the byte order mark names, or null if there is no mark. */
-export const markedEncoding = (bytes: Uint8Array): TextEncoding | null =>
-  MARKS.find(([, mark]) => mark.every((byte, at) => bytes[at] === byte))?.[0] ?? null;
+/** Returns whether `bytes` begin with the byte order mark of UTF-8 or UTF-16. For messages only. */
+export const hasByteOrderMark = (bytes: Uint8Array): boolean =>
+  MARKS.some(mark => mark.every((byte, at) => bytes[at] === byte));
 
-/** Without a mark, UTF-16 is recognized by the zero bytes of its first two characters. */
-export function encodingOf(bytes: Uint8Array): TextEncoding {
-  const marked = markedEncoding(bytes);
-  if (marked !== null) return marked;
-  const [a, b, c, d] = bytes;
-  if (a && b === 0 && c && d === 0) return "UTF-16LE";
-  return a === 0 && b && c === 0 && d ? "UTF-16BE" : "UTF-8";
-}
+/** The message that follows the name of a file in another encoding. */
+export const NOT_UTF_8 = "is not UTF-8 text; save it as UTF-8, not as UTF-16 or Latin-1";
 
-const UTF_32 = "is UTF-32: save it as UTF-8";
-
-/** Decodes UTF-8 or UTF-16 exactly. Throws for anything else, because a guess would alter data. */
-export function decodeText(bytes: Uint8Array): string {
-  const encoding = encodingOf(bytes);
-  if (encoding === "UTF-32") throw new Error(`it ${UTF_32}`);
+/** Returns the text with LF line endings, or null if the bytes are not UTF-8 text. */
+function decoded(bytes: Uint8Array): string | null {
+  // UTF-16 without a byte order mark can be valid UTF-8, but it contains NULs.
+  if (bytes.includes(0)) return null;
+  const decoder = new TextDecoder("utf-8", { fatal: true });
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return decoder.decode(bytes).replace(/\r\n?/g, "\n");
   } catch {
-    if (encoding !== "UTF-8") throw new Error(`it begins like ${encoding} text, but is not valid`);
-    const at = firstInvalidByte(bytes);
-    const byte = (bytes[at] ?? 0).toString(16).padStart(2, "0");
-    throw new Error(
-      `it is not UTF-8: byte 0x${byte} at offset ${at}. If it is Windows-1252 (Latin-1), ` +
-        "convert it first: iconv -f WINDOWS-1252 -t UTF-8 FILE",
-    );
+    return null;
   }
 }
 
-/**
- * Finds the first invalid byte by decoding the input and encoding it again. The re-encoded bytes
- * match the input up to the first invalid sequence.
- */
-function firstInvalidByte(bytes: Uint8Array): number {
-  const text = new TextDecoder("UTF-8", { ignoreBOM: true }).decode(bytes);
-  const again = new TextEncoder().encode(text);
-  let at = 0;
-  while (at < bytes.length && bytes[at] === again[at]) at += 1;
-  // The invalid sequence may begin with the same bytes as the replacement character, so the first
-  // difference can be in the middle of that character. Step back to the character's start.
-  while (at > 0 && ((again[at] ?? 0) & 0xc0) === 0x80) at -= 1;
-  return at;
-}
-
-/**
- * Returns the text of the file `name` with LF line endings. Invalid bytes become U+FFFD, so that a
- * comment in a legacy encoding does not make the file unusable.
- */
+/** Returns the text of the file `name` with LF line endings. Throws if it is not UTF-8 text. */
 export function fileText(name: string, bytes: Uint8Array): string {
-  const encoding = encodingOf(bytes);
-  if (encoding === "UTF-32") throw new Error(`${name} ${UTF_32}`);
-  return new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+  const text = decoded(bytes);
+  if (text === null) throw new Error(`${name} ${NOT_UTF_8}`);
+  return text;
 }
 
 /** The functions of `node:fs` that {@link fileBytes} needs. */
@@ -126,7 +86,9 @@ export function tokenText(name: string, bytes: Uint8Array): string {
 /** Returns the certificates or the key in the file `name`. Errors name the file. */
 export function pemText(name: string, bytes: Uint8Array): string {
   // Concatenating files from Windows leaves byte order marks between the blocks.
-  const text = fileText(name, bytes).replaceAll("\ufeff", "");
+  const text = decoded(bytes)?.replaceAll("\ufeff", "");
+  if (text === undefined)
+    throw new Error(`${name} ${NOT_UTF_8}. If it is DER or PKCS #12, convert it to PEM`);
   if (text.trim() === "") throw new Error(`${name} is empty: it must be a PEM file`);
   if (!text.includes("-----BEGIN "))
     throw new Error(`${name} has no "-----BEGIN" line: it must be PEM, not DER or PKCS #12`);

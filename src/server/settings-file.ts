@@ -114,7 +114,6 @@ function problemWith(name: string, text: string | null, earlier?: string): strin
   if (text === null) return `${name} must be a string or a list of strings`;
   if (text !== "" && earlier !== undefined && earlier !== text)
     return `${name} is set twice, inside and outside of a block`;
-  if (text.includes("\ufffd")) return `${name} is not valid UTF-8; save the file as UTF-8`;
   // Reject a leading `~`, because the node would otherwise create a directory literally named `~`.
   return /^~(\/|$)/.test(text)
     ? `${name} must be a full path, because only a shell expands ~`

@@ -1,6 +1,5 @@
-/** The rearranging of arguments before commander, and reading text from files. */
+/** The rearranging of arguments before commander. */
 
-import { decodeText } from "holdfast-protocol";
 import { describe, expect, test } from "vitest";
 import { split, withOptionsLast } from "../../src/cli/command-line.js";
 import { cut } from "../../src/cli/frame/output/table.js";
@@ -33,24 +32,6 @@ describe("words after --", () => {
     const { own, afterDashes } = split(words(typed));
     expect(afterDashes).toEqual(command);
     if (command.length === 0) expect(own).toEqual(words(typed));
-  });
-});
-
-describe("text from a file", () => {
-  const text = '{"key": "é😀"}';
-
-  test("is UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it", () => {
-    const little = Buffer.from(`\ufeff${text}`, "utf16le");
-    const big = Buffer.from(little).swap16();
-    for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`), little, big])
-      expect(decodeText(bytes)).toBe(text);
-  });
-
-  test("in another encoding is refused, with the position", () => {
-    const windows = Buffer.from('{"key": "caf\u00e9"}', "latin1");
-    expect(() => decodeText(windows)).toThrow("byte 0xe9 at offset 12. If it is Windows-1252");
-    const replaced = Buffer.concat([Buffer.from("\ufffd é "), Buffer.from([0xff])]);
-    expect(() => decodeText(replaced)).toThrow("byte 0xff at offset 7");
   });
 });
 

@@ -69,15 +69,13 @@ test.each([
   ["CR", SAMPLE.replaceAll("\n", "\r")],
   ["trailing spaces", SAMPLE.replaceAll("\n", " \n")],
   ["no final newline", SAMPLE.trimEnd()],
-  ["UTF-16LE", Buffer.from(`\ufeff${SAMPLE}`, "utf16le")],
-  ["UTF-16BE without a mark", Buffer.from(SAMPLE, "utf16le").swap16()],
-  ["a Latin-1 comment", Buffer.concat([Buffer.from(SAMPLE), Buffer.from("# für", "latin1")])],
 ])("a file with %s has the same jobs", async (_, content) => {
   expect(await read(content)).toEqual(parse(SAMPLE));
 });
 
 test("a file that cannot be used is rejected with the cause", async () => {
-  await expect(read(Buffer.from(SAMPLE, "latin1"))).rejects.toThrow(/^line 3: .* as UTF-8$/);
+  for (const encoding of ["latin1", "utf16le"] as const)
+    await expect(read(Buffer.from(SAMPLE, encoding))).rejects.toThrow("save it as UTF-8");
   await expect(read("\n".repeat(MAX_CRONTAB_BYTES + 1))).rejects.toThrow("limit of 256 KiB");
   await expect(readCrontab(join(directory, "none"), OPTIONS)).rejects.toThrow("does not exist");
   expect(() => parse("@daily a\n".repeat(MAX_CRONTAB_JOBS + 1))).toThrow("line 1001: a crontab");

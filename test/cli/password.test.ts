@@ -63,7 +63,7 @@ test("a key that is not that of the certificate is reported at once", async () =
 });
 
 test.each([
-  Buffer.from("\ufeffgeheim\u00e9\r\n", "utf16le"),
+  Buffer.from("geheim\u00e9\r"),
   Buffer.from("\ufeffgeheim\u00e9\r\nmore"),
   Buffer.from("geheim\u00e9"),
 ])("a piped password is decoded, even if it arrives byte by byte (%#)", async bytes => {
@@ -71,9 +71,15 @@ test.each([
   expect(await firstLine(input)).toBe("geheim\u00e9");
 });
 
-test("a piped password in Latin-1 is rejected, because nobody could type it again", async () => {
-  const input = Readable.from([Buffer.from("geheim\u00e9\n", "latin1")]);
-  await expect(firstLine(input)).rejects.toThrow("not valid UTF-8");
+test.each([
+  ["geheim\u00e9\n", "latin1"],
+  ["\ufeffgeheim\r\n", "utf16le"],
+  ["geheim\r\n", "utf16le"],
+] as const)("the piped password %j in %s is rejected", async (text, encoding) => {
+  await expect(firstLine(Readable.from([Buffer.from(text, encoding)]))).rejects.toMatchObject({
+    code: "INVALID_PARAMETER",
+    message: expect.stringContaining("the password is not UTF-8 text"),
+  });
 });
 
 test("invisible characters in the variable's token do not reach the header", () => {

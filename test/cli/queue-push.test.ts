@@ -9,7 +9,6 @@ function split(text: string, encoding: BufferEncoding = "utf8") {
 
 test("lines of a file from Windows have neither its byte order mark nor its line ends", () => {
   expect(split("\ufeffa\r\n\r\nb\r\n").items).toEqual(["a", "b"]);
-  expect(split("\ufeffa\r\n\r\né\r\n", "utf16le").items).toEqual(["a", "é"]);
   expect(split("a\rb\r").items).toEqual(["a", "b"]);
   expect(split("a\rc\n\ufeffb").items).toEqual(["a\rc", "\ufeffb"]);
 });
@@ -28,11 +27,18 @@ test("comments between JSON items are skipped and reported", () => {
   });
 });
 
-test("a title among JSON items and text in Latin-1 are pushed with a warning", () => {
+test("a title among JSON items is pushed with a warning", () => {
   const { items, notes } = split("Orders\n{}\n{}\n");
   expect(items).toHaveLength(3);
   expect(notes).toMatch(/pushed as plain text: line 1$/);
-  expect(split("café\n", "latin1").notes).toContain("not UTF-8");
+});
+
+test.each([
+  ["café\n", "latin1"],
+  ["\ufeffa\r\n", "utf16le"],
+  ["a\r\n", "utf16le"],
+] as const)("%j in %s is rejected", (text, encoding) => {
+  expect(() => split(text, encoding)).toThrow("save it as UTF-8");
 });
 
 test("a JSON document over several lines is rejected", () => {
@@ -40,7 +46,7 @@ test("a JSON document over several lines is rejected", () => {
 });
 
 test("a single value with a byte order mark is reported", () => {
-  expect(noteOnValue(Buffer.from("\ufeff{}", "utf16le"))).toContain("UTF-16LE byte order mark");
+  expect(noteOnValue(Buffer.from("\ufeff{}", "utf16le"))).toContain("byte order mark");
   expect(noteOnValue(Buffer.from("{}"))).toBeNull();
 });
 

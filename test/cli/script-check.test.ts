@@ -14,7 +14,7 @@ test.each([
   ["true\r\n", "utf8", "CRLF"],
   ["#!/bin/sh\rtrue\r", "utf8", "CR line endings"],
   ["\ufeff#!/bin/sh\ntrue\n", "utf8", "byte order mark"],
-  ["\ufeff#!/bin/sh\ntrue\n", "utf16le", "UTF-16LE"],
+  ["\ufeff#!/bin/sh\ntrue\n", "utf16le", "save it as UTF-8"],
 ] as const)("%j in %s is reported for its %s", (text, encoding, cause) => {
   expect(scriptProblem(Buffer.from(text, encoding))).toContain(cause);
 });

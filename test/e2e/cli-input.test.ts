@@ -153,7 +153,7 @@ describe("an oversized input", () => {
     const lines = ["queue", "push", "largest", "--lines"];
     const long = await run(lines, { input: `a\n${largest}x\n` });
     expect([long.code, long.err]).toEqual([4, expect.stringContaining("line 2 exceeds")]);
-    const input = Buffer.from(`\ufeff${largest}\r\n${largest}\r\n`, "utf16le");
+    const input = `\ufeff${largest}\r\n${largest}\r\n`;
     expect((await run(lines, { input })).out).toBe("pushed 2\n");
   });
 });

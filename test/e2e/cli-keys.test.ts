@@ -227,13 +227,13 @@ describe("a value", () => {
   });
 });
 
-test("a transaction may be written by PowerShell, and must not be misread", async () => {
+test("a transaction may have a byte order mark, and must be UTF-8", async () => {
   await run("put", "café", "x");
   const asked = '{"success": [{"range": {"key": "café"}}]}';
-  const wide = await run("txn", file("wide", Buffer.from(`\ufeff${asked}`, "utf16le")));
-  expect(JSON.parse(wide.out)).toMatchObject({ results: [{ range: { count: 1 } }] });
+  const marked = await run("txn", file("marked", Buffer.from(`\ufeff${asked}\r\n`)));
+  expect(JSON.parse(marked.out)).toMatchObject({ results: [{ range: { count: 1 } }] });
   const narrow = await run("txn", file("narrow", Buffer.from(asked, "latin1")));
-  expect(narrow).toMatchObject({ code: 2, err: expect.stringContaining("Windows-1252") });
+  expect(narrow).toMatchObject({ code: 2, err: expect.stringContaining("save it as UTF-8") });
 });
 
 test("watch runs a command for each change, with the value as its input", async () => {

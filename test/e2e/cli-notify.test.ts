@@ -74,14 +74,14 @@ test("--test sends an example to a command, and a wrong URL is not printed", asy
   expect(wrong).toMatchObject({ code: 2, err: expect.not.stringContaining(SECRET) });
 });
 
-/** Returns the files of a host whose webhook was saved by PowerShell. */
+/** Returns the files of a host whose webhook was saved on Windows. */
 async function prepareHost(crontab: string) {
   const directory = mkdtempSync(join(tmpdir(), "holdfast-notify-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const { url, received } = await startReceiver();
   const [file, webhook] = [join(directory, "shop.crontab"), join(directory, "webhook")];
   writeFileSync(file, crontab);
-  writeFileSync(webhook, `\ufeff${url}\r\n`, "utf16le");
+  writeFileSync(webhook, `\ufeff${url}\r\n`);
   const args = ["cron", file, "--notify-file", webhook, "--cluster-name", "live"];
   return { file, args, received, environment: { TMPDIR: directory } };
 }

@@ -87,12 +87,14 @@ describe("copying a protected etcd", () => {
       copy(tls(root).slice(0, 1)),
       copy(tls(stranger)),
       copy([...tls(stranger), "--user=root:wrong"]),
+      copy([...tls(stranger), "--user=root"], { input: Buffer.from("secret\n", "utf16le") }),
     ]);
     expect(failures.map(({ code, err }) => [code, err])).toEqual([
       [3, expect.stringContaining("--cacert")],
       [3, expect.stringContaining("--cert and --key")],
       [4, expect.stringContaining("must be allowed to read all keys")],
       [4, expect.stringContaining("Check --user and --password")],
+      [2, expect.stringContaining("the password is not UTF-8 text")],
     ]);
   });
 

@@ -150,16 +150,14 @@ test("a file that is not there is refused by the flag's name", () => {
 
 test.each([
   ["a byte order mark and CRLF", Buffer.from("\ufeffname: n1\r\nlog-level: warn\r\n")],
-  ["UTF-16", Buffer.from("\ufeffname: n1\r\nlog-level: warn\r\n", "utf16le")],
   ["CR line endings", Buffer.from("# settings\rname: n1\rlog-level: warn\r")],
-  ["a comment in Latin-1", Buffer.from("# caf\xe9\nname: n1\nlog-level: warn\n", "latin1")],
 ])("a file with %s is read", (_form, bytes) => {
   expect(flagsFromFile(fileOf(bytes))).toEqual({ name: "n1", logLevel: "warn" });
 });
 
-test("a value in Latin-1 is rejected, because it would name another directory", () => {
-  const file = fileOf(Buffer.from("data-dir: /caf\xe9\n", "latin1"));
-  expect(() => flagsFromFile(file)).toThrow("line 1: data-dir is not valid UTF-8");
+test.each(["latin1", "utf16le"] as const)("a file in %s is rejected", encoding => {
+  const file = fileOf(Buffer.from("data-dir: /caf\xe9\n", encoding));
+  expect(() => flagsFromFile(file)).toThrow(`--config-file: ${file} is not UTF-8 text; save it`);
 });
 
 test("the TLS blocks of etcd's files are read as flags", () => {

@@ -37,9 +37,6 @@ const marked = (text: string): string => `\ufeff${text.replaceAll("\n", "\r\n")}
 
 test.each<[string, (text: string) => Buffer]>([
   ["UTF-8 with a byte order mark", text => Buffer.from(marked(text))],
-  ["UTF-16LE", text => Buffer.from(marked(text), "utf16le")],
-  ["UTF-16BE", text => Buffer.from(marked(text), "utf16le").swap16()],
-  ["UTF-16LE without a mark", text => Buffer.from(text, "utf16le")],
   ["CR line endings", text => Buffer.from(text.replaceAll("\n", "\r"))],
 ])("files in %s are read", async (_form, encode) => {
   const files = {
@@ -49,6 +46,18 @@ test.each<[string, (text: string) => Buffer]>([
   expect(forNode(files)).toEqual(forNode(pair));
   expect(() => createSecureContext(connectionOptions(files))).not.toThrow();
   expect(await tokenIn(saved("token", encode("hfk_abc\n")))).toBe("hfk_abc");
+});
+
+test.each([
+  ["UTF-16", Buffer.from("\ufeffabc", "utf16le")],
+  ["UTF-16 without a byte order mark", Buffer.from("abc", "utf16le")],
+  ["Latin-1", Buffer.from("caf\xe9", "latin1")],
+])("files in %s are rejected with advice", async (_form, bytes) => {
+  const files = { certFile: pair.certFile, keyFile: saved("other", bytes) };
+  const message = /other is not UTF-8 text; save it as UTF-8.* convert it to PEM/;
+  expect(() => forNode(files)).toThrow(message);
+  expect(() => connectionOptions(files)).toThrow(message);
+  await expect(tokenIn(files.keyFile)).rejects.toThrow("other is not UTF-8 text");
 });
 
 test("an empty key file is named", () => {

@@ -17,7 +17,7 @@ export function directiveIn(comment: string): Directive | null {
   if (text === undefined) return null;
   const words = text.trim().replace(/\s+/g, " ").replace(/ ?= ?/g, "=").split(" ");
   const name = words[0]?.includes("=") ? undefined : words.shift();
-  if (name !== undefined && (name.length > MAX_NAME_LENGTH || !/^[^\p{C}\ufffd"']+$/u.test(name)))
+  if (name !== undefined && (name.length > MAX_NAME_LENGTH || !/^[^\p{C}"']+$/u.test(name)))
     throw new SettingError(
       `a job name must have 1 to ${MAX_NAME_LENGTH} printable characters, without quotes`,
     );

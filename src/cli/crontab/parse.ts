@@ -184,8 +184,6 @@ class Parser {
       this.#readComment(text);
       return false;
     }
-    if (/[\0\ufffd]/.test(text))
-      throw new CrontabError("the line contains bytes that are not text; save the file as UTF-8");
     const [, name, value = ""] = ASSIGNMENT.exec(text) ?? [];
     if (name === undefined) this.#readJob(text);
     else this.#assign(unquoted(name), value);

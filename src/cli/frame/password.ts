@@ -26,18 +26,24 @@ const MAX_LINE_BYTES = 65_536;
 
 const NO_PASSWORD = "no password was given: type it, or write it to standard input";
 
+const lineEndIn = (bytes: Buffer): number =>
+  bytes.findIndex(byte => byte === 0x0a || byte === 0x0d);
+
 /** Returns the first line without waiting for the end of the input, which may stay open. */
 export async function firstLine(input: AsyncIterable<Buffer>): Promise<string> {
   let bytes = Buffer.alloc(0);
   for await (const piece of input) {
     bytes = Buffer.concat([bytes, piece]);
-    if (fileText("standard input", bytes).includes("\n")) break;
+    if (lineEndIn(bytes) >= 0) break;
     if (bytes.length > MAX_LINE_BYTES) throw noPassword("the password is too long");
   }
   if (bytes.length === 0) throw noPassword(NO_PASSWORD);
-  const [line = ""] = fileText("standard input", bytes).split("\n");
-  if (line.includes("\ufffd")) throw noPassword("the password is not valid UTF-8 or UTF-16");
-  return line;
+  const end = lineEndIn(bytes);
+  try {
+    return fileText("the password", end < 0 ? bytes : bytes.subarray(0, end));
+  } catch (error) {
+    throw noPassword((error as Error).message);
+  }
 }
 
 /** Reads one line from standard input without echoing it. */

@@ -10,7 +10,7 @@
 import type { SpawnOptions } from "node:child_process";
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { encodingOf, markedEncoding } from "holdfast-protocol";
+import { hasByteOrderMark } from "holdfast-protocol";
 
 /** Linux reads at most this many bytes of a `#!` line. */
 const HEAD_BYTES = 256;
@@ -19,13 +19,11 @@ const SHELL = /[/ ](ba|da|k|z|a)?sh\s/;
 
 /** Describes what is wrong with the format of a script that begins with `head`, or returns null. */
 export function scriptProblem(head: Buffer): string | null {
-  if (markedEncoding(head) === "UTF-8")
+  if (hasByteOrderMark(head))
     return (
       "begins with a byte order mark, so any #! line is ignored and /bin/sh runs it; save it " +
       "as UTF-8 without BOM"
     );
-  const encoding = encodingOf(head);
-  if (encoding !== "UTF-8") return `is saved as ${encoding}; save it as UTF-8 without BOM`;
   if (head.includes(0)) return null;
   const [line = ""] = head.toString("latin1").split("\n");
   const at = line.indexOf("\r");

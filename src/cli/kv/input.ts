@@ -1,7 +1,7 @@
 /** Reads files and standard input, and stops at a limit, because the input may be endless. */
 import { createReadStream } from "node:fs";
 import { HoldfastError } from "holdfast-client";
-import { LIMITS, markedEncoding } from "holdfast-protocol";
+import { hasByteOrderMark, LIMITS } from "holdfast-protocol";
 import { type CommonOptions, complain, reportError, say } from "../frame/context.js";
 import { exitCodeOf } from "../frame/output/exit-codes.js";
 
@@ -83,10 +83,9 @@ export async function valueFrom(
  * because values are stored byte for byte.
  */
 export function noteOnValue(value: Uint8Array): string | null {
-  const encoding = markedEncoding(value);
-  if (encoding === null) return null;
+  if (!hasByteOrderMark(value)) return null;
   return (
-    `the value begins with a ${encoding} byte order mark and is stored unchanged; ` +
+    "the value begins with a byte order mark and is stored unchanged; " +
     "if it is text, save it as UTF-8 without BOM"
   );
 }

@@ -1,6 +1,6 @@
 /** `txn` runs a transaction that is read from a JSON file. */
 import type { Txn } from "holdfast-client";
-import { decodeText, LIMITS } from "holdfast-protocol";
+import { fileText, LIMITS } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { withBytes } from "../frame/output/json.js";
@@ -50,9 +50,10 @@ function checkDepth(json: string): void {
  * user.
  */
 async function txnFrom(file: string | undefined): Promise<Txn> {
-  const text = decodeText(await readInput(file, { checkSize }));
+  const name = file ?? "standard input";
+  const text = fileText(name, await readInput(file, { checkSize }));
   checkDepth(text);
-  if (text.trim() === "") throw new Error(`${file ?? "standard input"} is empty`);
+  if (text.trim() === "") throw new Error(`${name} is empty`);
   const transaction = withBytes(JSON.parse(text));
   if (typeof transaction !== "object" || transaction === null || Array.isArray(transaction)) {
     throw new Error('it must be a JSON object: {"compare": […], "success": […], "failure": […]}');

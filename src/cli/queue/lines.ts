@@ -1,6 +1,6 @@
-/** Splits the input of `queue push --lines` into items. Items are bytes and need not be JSON. */
+/** Splits the input of `queue push --lines` into items. Items are UTF-8 and need not be JSON. */
 import { isUtf8 } from "node:buffer";
-import { decodeText, encodingOf, markedEncoding } from "holdfast-protocol";
+import { hasByteOrderMark, NOT_UTF_8 } from "holdfast-protocol";
 import { checkValueSize, readInput } from "../kv/input.js";
 
 const LINE_FEED = 0x0a;
@@ -23,10 +23,11 @@ interface Line {
   readonly kind: Kind;
 }
 
-function withoutEncoding(input: Uint8Array): Buffer {
-  if (encodingOf(input) !== "UTF-8") return Buffer.from(decodeText(input));
+/** Checks the encoding without decoding, because the input can be large. */
+function withoutMark(input: Uint8Array): Buffer {
   const bytes = Buffer.from(input.buffer, input.byteOffset, input.length);
-  return markedEncoding(input) === null ? bytes : bytes.subarray(UTF_8_MARK_BYTES);
+  if (!isUtf8(bytes) || bytes.includes(0)) throw new Error(`it ${NOT_UTF_8}`);
+  return hasByteOrderMark(bytes) ? bytes.subarray(UTF_8_MARK_BYTES) : bytes;
 }
 
 function isJsonStructure(text: string): boolean {
@@ -71,11 +72,11 @@ const described = (lines: readonly Line[]): string =>
 /**
  * Splits the input into items. Lines that start with `#` or `//` are skipped as comments only if
  * all other lines are JSON objects or arrays. In plain text, a line such as `#general` is therefore
- * an ordinary item. Throws if the input appears to be UTF-16 but cannot be decoded, if a
- * line is too long, or if a line is only a piece of a JSON value.
+ * an ordinary item. Throws if the input is not UTF-8 text, if a line is too long, or if a line is
+ * only a piece of a JSON value.
  */
 export function itemsIn(input: Uint8Array): Lines {
-  const bytes = withoutEncoding(input);
+  const bytes = withoutMark(input);
   const lines = [...linesIn(bytes)];
   const json = lines.filter(({ kind }) => kind === "json");
   const others = lines.filter(({ kind }) => kind !== "json");
@@ -87,7 +88,7 @@ export function itemsIn(input: Uint8Array): Lines {
       `incomplete or invalid JSON in ${described(pieces)}; write each value on one line, as jq -c does`,
     );
 
-  const notes = isUtf8(bytes) ? [] : ["the input is not UTF-8; its bytes are pushed unchanged"];
+  const notes: string[] = [];
   const skipsComments = json.length > 0 && others.every(({ kind }) => kind === "comment");
   if (others.length > 0 && skipsComments)
     notes.push(`skipped comments between JSON items: ${described(others)}`);
@@ -103,8 +104,7 @@ export async function readLines(file: string | undefined): Promise<Lines> {
       if (bytes > MAX_INPUT_MIB * 2 ** 20)
         throw new Error(`--lines reads at most ${MAX_INPUT_MIB} MiB; split the input`);
     },
-    // A line in UTF-16 can be twice as long as its item, and may include a byte order mark.
-    checkLine: bytes => checkValueSize("a line", bytes / 2 - 1),
+    checkLine: bytes => checkValueSize("a line", bytes - UTF_8_MARK_BYTES),
   });
   return itemsIn(input);
 }

@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip } from "node:zlib";
-import { markedEncoding } from "holdfast-protocol";
+import { hasByteOrderMark } from "holdfast-protocol";
 import { CommandError } from "./failure.js";
 
 /** The file is not a backup, is damaged, or was written by a later version. */
@@ -75,10 +75,9 @@ function problemOf(file: string, start: Buffer): string | null {
     if (start.toString("hex").startsWith(signature))
       return `it is compressed with ${name}. Decompress it first; only gzip is read directly`;
   // PowerShell's `>` and `|` treat a program's output as text, which destroys a binary file.
-  const encoding = markedEncoding(start);
-  if (encoding === null) return null;
+  if (!hasByteOrderMark(start)) return null;
   return (
-    `it is ${encoding} text, as PowerShell's redirection writes it. ` +
+    "it is text with a byte order mark, as PowerShell's redirection writes it. " +
     "Save the backup again with holdfast backup save FILE"
   );
 }

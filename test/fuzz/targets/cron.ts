@@ -70,7 +70,7 @@ export const crontab: FuzzTarget<Uint8Array> = {
   promise: "a crontab is rejected with a line number, or has jobs that can be declared and started",
   reaches: ["rejected", "jobs", "empty"],
   shortRuns: 300,
-  samples: () => ({ utf8: Buffer.from(SAMPLE), utf16: Buffer.from(`\ufeff${SAMPLE}`, "utf16le") }),
+  samples: () => ({ utf8: Buffer.from(SAMPLE), marked: Buffer.from(`\ufeff${SAMPLE}`) }),
   inputs: (corpus, size) =>
     fc.oneof(
       mutated(corpus, size),

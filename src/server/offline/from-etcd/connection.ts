@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { Writable } from "node:stream";
-import { parseEndpoint, pemText } from "holdfast-protocol";
+import { NOT_UTF_8, parseEndpoint, pemText } from "holdfast-protocol";
 import { ConnectionError } from "../../../etcd/client/channel.js";
 import {
   EtcdClient,
@@ -122,7 +122,11 @@ async function readPassword(user: string): Promise<string> {
   const lines = createInterface({ input: stdin, output, terminal });
   if (terminal) stderr.write(`Password for ${user} in etcd: `);
   try {
-    for await (const line of lines) return line.replace(/^\ufeff/, "");
+    for await (const line of lines) {
+      // readline has replaced invalid bytes with U+FFFD.
+      if (/[\0\ufffd]/.test(line)) throw invalid(`the password ${NOT_UTF_8}`);
+      return line.replace(/^\ufeff/, "");
+    }
     throw invalid(`no password was given for ${user}; use --password or ETCDCTL_PASSWORD`);
   } finally {
     lines.close();
