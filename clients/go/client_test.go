@@ -110,7 +110,7 @@ func TestInvalidOptionsAreNamed(t *testing.T) {
 func TestCredentialsComeFromTheEnvironment(t *testing.T) {
 	for _, test := range []struct{ name, value, want string }{
 		{"HOLDFAST_AUTH_TOKEN", "\uFEFFt1\r\n", "t1"},
-		{"HOLDFAST_AUTH_TOKEN_FILE", writeFile(t, "\xFF\xFEt\x002\x00\r\x00\n\x00"), "t2"},
+		{"HOLDFAST_AUTH_TOKEN_FILE", writeFile(t, "\uFEFFt2\r\n"), "t2"},
 		{"HOLDFAST_AUTH_TOKEN", "\u200Bt\u00A03\u2060\n", "t3"},
 		{"HOLDFAST_AUTH_TOKEN_FILE", writeFile(t, "\u200Bt\u00AD\uFEFF4\r\n\x1A"), "t4"},
 		{"HOLDFAST_USER", "ana", "Basic YW5hOnB3"},
@@ -122,6 +122,18 @@ func TestCredentialsComeFromTheEnvironment(t *testing.T) {
 		check(n.client().Ready(testContext(t)))
 		if got := receive(t, n.hellos)["token"]; got != test.want {
 			t.Errorf("with %s, the token is %q, want %q", test.name, got, test.want)
+		}
+	}
+}
+
+func TestFilesInOtherEncodingsAreRejected(t *testing.T) {
+	for _, content := range []string{"\xFF\xFEt\x00", "t\x00", "caf\xE9"} {
+		path := writeFile(t, content)
+		if _, err := readToken(path); err == nil || !strings.Contains(err.Error(), "save it as UTF-8") {
+			t.Errorf("the error for the token %q is %v, want advice to save it as UTF-8", content, err)
+		}
+		if _, err := readKeyPair(path, path); err == nil || !strings.Contains(err.Error(), "to PEM") {
+			t.Errorf("the error for the key %q is %v, want advice to convert it to PEM", content, err)
 		}
 	}
 }
@@ -140,7 +152,7 @@ func TestTLS(t *testing.T) {
 		}
 	}
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw})
-	t.Setenv("HOLDFAST_CACERT", writeFile(t, "\uFEFF"+string(ca)))
+	t.Setenv("HOLDFAST_CACERT", writeFile(t, "\uFEFF"+strings.ReplaceAll(string(ca), "\n", "\r")))
 	check(secure.client().Ready(testContext(t)))
 	withoutScheme := Options{Endpoints: []string{strings.TrimPrefix(secure.URL, "https://")}}
 	check(newClient(t, withoutScheme).Ready(testContext(t)))

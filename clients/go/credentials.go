@@ -1,13 +1,11 @@
 package holdfast
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -16,7 +14,7 @@ import (
 	"strings"
 	"sync"
 	"unicode"
-	"unicode/utf16"
+	"unicode/utf8"
 )
 
 func (s *settings) resolveCredentials() error {
@@ -158,8 +156,6 @@ func readToken(path string) (string, error) {
 		return "", err
 	case token == "":
 		return "", errEmpty
-	case strings.ContainsAny(token, "\x00\uFFFD"):
-		return "", fmt.Errorf("the token file %s has an unknown encoding; save it as UTF-8", path)
 	case strings.Contains(token, "\n"):
 		return "", fmt.Errorf("the token file %s has several lines; keep only the token", path)
 	}
@@ -186,8 +182,10 @@ const (
 
 var errEmpty = errors.New("empty")
 
-// readText returns the trimmed text of a file. It accepts the byte order marks and the UTF-16 that
-// Windows programs write.
+// plainText also removes the byte order marks that concatenated files have between their parts.
+var plainText = strings.NewReplacer("\uFEFF", "", "\r\n", "\n", "\r", "\n")
+
+// readText returns the trimmed text of a UTF-8 file, with LF line endings.
 func readText(what, path string, maxBytes int) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -202,22 +200,16 @@ func readText(what, path string, maxBytes int) (string, error) {
 		return "", fmt.Errorf("the %s %s is larger than %d KiB; check the path", what, path, maxBytes>>10)
 	}
 	text := string(raw)
-	switch {
-	case bytes.HasPrefix(raw, []byte{0xFF, 0xFE}):
-		text = decodeUTF16(raw, binary.LittleEndian)
-	case bytes.HasPrefix(raw, []byte{0xFE, 0xFF}):
-		text = decodeUTF16(raw, binary.BigEndian)
+	// UTF-16 without a byte order mark can be valid UTF-8, but it contains NULs.
+	if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
+		advice := "save it as UTF-8, not as UTF-16 or Latin-1"
+		if what != "token file" {
+			advice += ". If it is DER or PKCS #12, convert it to PEM"
+		}
+		return "", fmt.Errorf("the %s %s is not UTF-8 text; %s", what, path, advice)
 	}
-	if text = strings.TrimSpace(strings.TrimPrefix(text, "\uFEFF")); text == "" {
+	if text = strings.TrimSpace(plainText.Replace(text)); text == "" {
 		return "", fmt.Errorf("the %s %s is %w", what, path, errEmpty)
 	}
 	return text, nil
-}
-
-func decodeUTF16(raw []byte, order binary.ByteOrder) string {
-	units := make([]uint16, len(raw)/2)
-	for i := range units {
-		units[i] = order.Uint16(raw[2*i:])
-	}
-	return string(utf16.Decode(units))
 }

@@ -15,8 +15,7 @@ from holdfast_client._settings import _credentials
 ENCODINGS = {
     "CRLF": lambda text: text.encode(),
     "UTF-8 with a BOM": lambda text: text.encode("utf-8-sig"),
-    "UTF-16 LE": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
-    "UTF-16 BE": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
+    "CR": lambda text: text.replace("\n", "").encode(),
 }
 
 
@@ -71,7 +70,9 @@ def test_an_empty_token_file_is_no_token_and_is_named_once(content, tmp_path, mo
 @pytest.mark.parametrize(
     ("content", "cause"),
     [
-        ("abc".encode("utf-16-le"), "unknown encoding"),
+        ("abc".encode("utf-16"), "save it as UTF-8"),
+        ("abc".encode("utf-16-le"), "save it as UTF-8"),
+        ("café".encode("latin-1"), "save it as UTF-8"),
         (b"abc\ndef\n", "several lines"),
         pytest.param(b"x" * 16_385, "larger than 16 KiB", id="huge"),
     ],
@@ -90,11 +91,13 @@ def test_certificates_saved_on_windows_are_loaded(encoding, pem, tmp_path):
 
 def test_an_unusable_certificate_file_is_named(pem):
     (pem / "blank").write_text("")
+    (pem / "words").write_text("abc")
     (pem / "binary").write_bytes(b"\x30\x82\x01")
     for names, message in [
         (("blank", "cert", "key"), "CA file .*blank is empty"),
         (("missing", "cert", "key"), "cannot read the CA file .*missing"),
-        (("binary", "cert", "key"), "binary is not in PEM format"),
+        (("binary", "cert", "key"), "binary is not UTF-8 text.* convert it to PEM"),
+        (("words", "cert", "key"), "words is not in PEM format"),
         (("key", "cert", "key"), "contains no valid certificate"),
         (("cert", "cert", "blank"), "key file .*blank is empty"),
         (("cert", "cert", "cert"), "not a valid pair"),

@@ -1,12 +1,11 @@
-"""Reads token and certificate files, including those saved by Windows programs."""
+"""Reads token and certificate files: UTF-8 with any byte order mark and line ending."""
 
 from __future__ import annotations
 
-import codecs
 import ssl
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from ._core.text import without_invisible
@@ -20,27 +19,28 @@ class UnusableFile(ValueError):
     """A file cannot be used. The message names the file and describes the problem."""
 
 
-def _read(what: str, path: str, max_bytes: int = -1) -> tuple[bytes, str]:
-    """Returns the contents of the file, both as bytes and as text."""
+def _read(what: str, path: str, max_bytes: int | None = None) -> tuple[bytes, str]:
+    """Returns the contents of the file, both as bytes and as text with LF line endings."""
     try:
         with Path(path).open("rb") as file:
-            raw = file.read(max_bytes)
+            raw = file.read(-1 if max_bytes is None else max_bytes + 1)
     except OSError as error:
         raise UnusableFile(f"cannot read the {what} {path}: {error.strerror}") from None
-    # Windows PowerShell writes UTF-16 with a byte order mark when output is redirected.
-    is_wide = raw.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    text = raw.decode("utf-16" if is_wide else "utf-8-sig", "replace")
-    return raw, text
+    if max_bytes is not None and len(raw) > max_bytes:
+        limit = f"{max_bytes // 1024} KiB"
+        raise UnusableFile(f"the {what} {path} is larger than {limit}; check the path")
+    # UTF-16 without a byte order mark can be valid UTF-8, but it contains NULs.
+    if b"\0" not in raw:
+        with suppress(UnicodeDecodeError):
+            return raw, raw.decode("utf-8-sig").replace("\r\n", "\n").replace("\r", "\n")
+    advice = "save it as UTF-8, not as UTF-16 or Latin-1"
+    if what != "token file":
+        advice += ". If it is DER or PKCS #12, convert it to PEM"
+    raise UnusableFile(f"the {what} {path} is not UTF-8 text; {advice}")
 
 
 def read_token(path: str) -> str:
-    raw, text = _read("token file", path, MAX_TOKEN_FILE_BYTES + 1)
-    if len(raw) > MAX_TOKEN_FILE_BYTES:
-        limit = f"{MAX_TOKEN_FILE_BYTES // 1024} KiB"
-        raise UnusableFile(f"the token file {path} is larger than {limit}; check the path")
-    token = without_invisible(text)
-    if "\0" in token or "\ufffd" in token:
-        raise UnusableFile(f"the token file {path} has an unknown encoding; save it as UTF-8")
+    token = without_invisible(_read("token file", path, MAX_TOKEN_FILE_BYTES)[1])
     if "\n" in token:
         raise UnusableFile(f"the token file {path} has several lines; keep only the token")
     return token
@@ -57,7 +57,8 @@ def _pem(what: str, path: str) -> Iterator[str]:
             f'the {what} {path} is not in PEM format: it has no "-----BEGIN" line; '
             "convert it to PEM and save it as UTF-8"
         )
-    if not raw.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+    # OpenSSL accepts CRLF, but neither a byte order mark nor CR alone.
+    if raw.replace(b"\r\n", b"\n") == text.encode():
         yield path
         return
     # The ssl module loads certificate chains and keys only from files.

@@ -1,10 +1,11 @@
 package holdfast.client;
 
-import static java.nio.charset.StandardCharsets.UTF_16;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
 import java.io.InputStream;
+import java.nio.ByteBuffer;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.regex.Pattern;
@@ -25,7 +26,7 @@ final class Texts {
     return INVISIBLE.matcher(text).replaceAll("").strip();
   }
 
-  /** Accepts the byte order marks and the UTF-16 that Windows programs write. */
+  /** Returns the trimmed text of a UTF-8 file, which may have a byte order mark. */
   static String read(String what, Path file) throws IOException {
     return read(what, file, MAX_FILE_BYTES);
   }
@@ -48,8 +49,25 @@ final class Texts {
               + maxBytes / 1024
               + " KiB; check the path");
     }
-    boolean isUtf16 = bytes.length >= 2 && (bytes[0] & 0xfe) == 0xfe && (bytes[0] ^ bytes[1]) == 1;
-    return withoutInvisible(new String(bytes, isUtf16 ? UTF_16 : UTF_8));
+    String text;
+    try {
+      text = UTF_8.newDecoder().decode(ByteBuffer.wrap(bytes)).toString();
+    } catch (CharacterCodingException e) {
+      throw notUtf8(what, file);
+    }
+    // UTF-16 without a byte order mark can be valid UTF-8, but it contains NULs.
+    if (text.indexOf(0) >= 0) {
+      throw notUtf8(what, file);
+    }
+    return withoutInvisible(text);
+  }
+
+  private static IOException notUtf8(String what, Path file) {
+    String advice = "save it as UTF-8, not as UTF-16 or Latin-1";
+    if (!what.equals("token file")) {
+      advice += ". If it is DER or PKCS #12, convert it to PEM";
+    }
+    return new IOException("the " + what + " " + file + " is not UTF-8 text; " + advice);
   }
 
   /** Returns the longest start of the text that has at most this many bytes in UTF-8. */

@@ -1,6 +1,5 @@
 package holdfast.client;
 
-import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofMinutes;
 import static java.time.Duration.ofSeconds;
@@ -186,10 +185,10 @@ class SecurityTest extends ClientFixture {
   }
 
   @Test
-  void oneFileFromWindowsCanContainTheCertificateAndTheKey() throws IOException {
+  void oneFileWithAMarkAndCrCanContainTheCertificateAndTheKey() throws IOException {
     Identity root = mutual.certificates().issue("root", KeyFormat.SEC1_EC);
     String both = "\uFEFF" + Files.readString(root.key()) + Files.readString(root.cert());
-    Path file = Files.writeString(directory.resolve("both"), both.replace("\n", "\r\n"), UTF_16LE);
+    Path file = Files.writeString(directory.resolve("both"), both.replace("\n", "\r"));
     assertThat(userOf(anonymous(mutual, "HOLDFAST_CERT", file.toString()))).isEqualTo("root");
   }
 

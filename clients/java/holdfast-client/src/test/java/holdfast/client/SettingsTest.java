@@ -1,6 +1,5 @@
 package holdfast.client;
 
-import static java.nio.charset.StandardCharsets.UTF_16LE;
 import static java.time.Duration.ofMillis;
 import static java.time.Duration.ofSeconds;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -21,6 +20,7 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** These tests only read settings. None of them connects. */
@@ -109,12 +109,18 @@ class SettingsTest {
     assertThat(header(with("USER", "u\r", "PASSWORD", "p \r\n"))).isEqualTo("Basic dTpwIA==");
   }
 
-  @ParameterizedTest
-  @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
-  void aTokenFileMayComeFromWindows(String encoding) throws IOException {
-    Path file =
-        Files.writeString(directory.resolve("token"), "\uFEFFabc\r\n", Charset.forName(encoding));
+  @Test
+  void aTokenFileMayComeFromWindows() throws IOException {
+    Path file = Files.writeString(directory.resolve("token"), "\uFEFFabc\r\n");
     assertThat(header(with().tokenFile(file))).isEqualTo("Bearer abc");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"abc,UTF-16", "abc,UTF-16LE", "caf\u00e9,ISO-8859-1"})
+  void filesInOtherEncodingsAreRejected(String text, String encoding) throws IOException {
+    Path file = Files.writeString(directory.resolve("other"), text, Charset.forName(encoding));
+    assertInvalid(with().tokenFile(file), "save it as UTF-8");
+    assertInvalid(with("ENDPOINTS", "a").caFile(file), "convert it to PEM");
   }
 
   @Test
@@ -130,9 +136,8 @@ class SettingsTest {
 
   @Test
   void invalidSettingsAreExplained() throws IOException {
-    Path text = Files.writeString(directory.resolve("text"), "abc", UTF_16LE);
+    Path text = Files.writeString(directory.resolve("text"), "abc");
     assertInvalid(with("AUTH_TOKEN", "a\r\nX-Header: b"), "several lines");
-    assertInvalid(with().tokenFile(text), "unknown encoding");
     assertInvalid(with().tokenFile(directory.resolve("missing")), "cannot read the token file");
     Path huge = Files.writeString(directory.resolve("huge"), "x".repeat(16_385));
     assertInvalid(with().tokenFile(huge), "larger than 16 KiB");
