@@ -12,6 +12,9 @@ updates:
       # These types keep the code to what the oldest supported Node offers.
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
+      # Later versions are too slow; see src/cli/frame/output/terminal.ts.
+      - dependency-name: string-width
+        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: pip
     directories:

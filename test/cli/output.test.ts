@@ -43,6 +43,11 @@ describe("tables", () => {
     expect(text).toBe("KEY     VALUE\na       1\nlonger");
   });
 
+  test("wide and combining characters do not shift a row", () => {
+    const rows = ["日本語", "e\u0301", "📦"].map(key => [key, "1"]);
+    expect(table(["KEY", "N"], rows)).toBe("KEY     N\n日本語  1\ne\u0301       1\n📦      1");
+  });
+
   test("a key cannot control the terminal", () => {
     expect(table(["KEY"], [["\u001b[2Jx\n"]])).toBe("KEY\n?[2Jx?");
   });
@@ -76,6 +81,23 @@ describe("in a terminal", () => {
       isWhole: true,
     });
     expect(text).toBe("NAME  HOW\na     broken by operations\n      (deploy)");
+  });
+
+  test("wide characters count as two columns when a cell is cut or wrapped", () => {
+    const shown = (cell: string, isWhole: boolean) =>
+      table(["V"], [[cell]], { columns: 9, isWhole })
+        .split("\n")
+        .slice(1);
+    expect(shown("語".repeat(500_000), false)).toEqual(["語語語語…"]);
+    expect(shown("a📦📦📦📦📦", false)).toEqual(["a📦📦📦…"]);
+    expect(shown("語".repeat(6), true)).toEqual(["語語語語", "語語"]);
+    expect(shown("語語語 語語", true)).toEqual(["語語語", "語語"]);
+    expect(shown("abcdefghe\u0301x", true)).toEqual(["abcdefghe\u0301", "x"]);
+  });
+
+  test("wide characters count as two columns when a message is wrapped", () => {
+    const name = "語".repeat(10);
+    expect(wrap(`${name} ${name}`, 40)).toBe(`${name}\n${name}`);
   });
 
   test("messages are broken between words, and commands to copy are not", () => {

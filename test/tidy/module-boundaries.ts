@@ -97,7 +97,10 @@ export const PROJECTS: Readonly<Record<string, Project>> = {
     [...ALL_OF_SRC, "src/cron", "src/zoneinfo"],
     ["commander", "fastify", "nanoid", "pino", "yaml"],
   ),
-  "src/cli": open(["src/protocol", "src/cron", "src/zoneinfo", ...CLIENT], ["commander", "nanoid"]),
+  "src/cli": open(
+    ["src/protocol", "src/cron", "src/zoneinfo", ...CLIENT],
+    ["commander", "nanoid", "string-width"],
+  ),
   "src/ui": sandboxed(
     ["src/protocol", ...CLIENT, "clients/typescript/browser"],
     ["preact", "@preact/signals", "minisearch", "stemmer"],

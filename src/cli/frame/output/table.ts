@@ -1,6 +1,6 @@
 /** Formats text tables with a header, two spaces between columns and no trailing spaces. */
 
-import { columnsOf } from "./terminal.js";
+import { columnsOf, startWithin, widthOf } from "./terminal.js";
 
 const GAP = 2;
 /** The minimum width of the last column, even in a very narrow terminal. */
@@ -24,8 +24,9 @@ export const textOf = (value: unknown): string =>
 /** Returns the terminal's width, or Infinity if standard output is not a terminal. */
 export const terminalColumns = (): number => columnsOf(process.stdout);
 
-export function cut(text: string, length: number): string {
-  return text.length <= length ? text : `${text.slice(0, Math.max(length - 1, 0))}…`;
+/** Shortens `text` to at most `width` columns. */
+export function cut(text: string, width: number): string {
+  return widthOf(text) <= width ? text : `${startWithin(text, Math.max(width - 1, 0))}…`;
 }
 
 export interface TableOptions {
@@ -55,7 +56,7 @@ export function tableRows(
   const all = [head, ...rows].map(row => row.map(printable));
   // A list can have more rows than a call can have arguments.
   const wanted = head.map((_, at) =>
-    all.reduce((width, row) => Math.max(width, (row[at] ?? "").length), 0),
+    all.reduce((width, row) => Math.max(width, widthOf(row[at] ?? "")), 0),
   );
   const widths = widthsWithin(wanted, columns, isWhole);
   const last = widths.length - 1;
@@ -68,7 +69,7 @@ export function tableRows(
     return Array.from({ length: height }, (_, line) => {
       const shown = cells.map((parts, column) => {
         const text = parts[line] ?? "";
-        const gap = " ".repeat((widths[column] ?? 0) - text.length);
+        const gap = column === last ? "" : " ".repeat((widths[column] ?? 0) - widthOf(text));
         return (at === 0 || text === "" ? text : paint(text, column, at - 1)) + gap;
       });
       return shown.join(" ".repeat(GAP)).trimEnd();
@@ -98,12 +99,13 @@ function widthsWithin(wanted: readonly number[], columns: number, mayShrink: boo
  */
 const BREAK = /[ ,/@-](?!.*[ ,/@-])/;
 
-/** Splits `text` into lines of at most `width` characters. */
+/** Splits `text` into lines of at most `width` columns. */
 function pieces(text: string, width: number): string[] {
-  if (text.length <= width) return [text];
+  if (widthOf(text) <= width) return [text];
+  const end = startWithin(text, width).length;
   // A space at the end of a line is trimmed, so it does not count towards the width.
-  const fits = text[width] === " " ? width + 1 : width;
+  const fits = text[end] === " " ? end + 1 : end;
   const behind = text.slice(0, fits).search(BREAK) + 1;
-  const at = behind > width / 2 ? behind : width;
+  const at = behind > end / 2 ? behind : end;
   return [text.slice(0, at).trimEnd(), ...pieces(text.slice(at), width)];
 }

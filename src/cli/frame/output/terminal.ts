@@ -1,5 +1,8 @@
 /** Line wrapping and colours for terminal output. */
 import { styleText } from "node:util";
+// Version 4, because later versions use Intl.Segmenter. It slows the start of every command, and
+// needs quadratic time for a long value on Node 20.
+import stringWidth from "string-width";
 
 type Output = Pick<NodeJS.WriteStream, "isTTY" | "columns">;
 
@@ -15,6 +18,24 @@ const WIDEST = 100;
 /** Returns the terminal's width, or Infinity if the stream is not a terminal. */
 export const columnsOf = ({ isTTY, columns }: Output): number =>
   isTTY ? columns || UNKNOWN_COLUMNS : Number.POSITIVE_INFINITY;
+
+const ASCII = /^[ -~]*$/;
+
+/** Returns the number of columns that `text` occupies. Most text is ASCII and needs no lookup. */
+export const widthOf = (text: string): number =>
+  ASCII.test(text) ? text.length : stringWidth(text);
+
+/** Returns the longest start of `text` that fits into `columns`, without splitting a code point. */
+export function startWithin(text: string, columns: number): string {
+  if (ASCII.test(text.slice(0, columns + 1))) return text.slice(0, columns);
+  let [start, width] = ["", 0];
+  for (const character of text) {
+    width += widthOf(character);
+    if (width > columns) break;
+    start += character;
+  }
+  return start;
+}
 
 /**
  * Wraps text between words and prefixes each line with `indent`. Lines that begin with a space are
@@ -46,7 +67,7 @@ function wrapLine(text: string, columns: number, indent: string): string {
   let line = "";
   for (const word of text.match(UNBROKEN) ?? []) {
     const longer = line === "" ? indent + word : `${line} ${word}`;
-    if (longer.length <= width || line === "") line = longer;
+    if (!Number.isFinite(width) || widthOf(longer) <= width || line === "") line = longer;
     else {
       lines.push(line);
       line = indent + word;
