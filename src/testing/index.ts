@@ -17,8 +17,4 @@ export {
   type MemoryDiskOptions,
 } from "./memory-disk.js";
 export { MemoryNetwork, type MemoryNetworkOptions } from "./memory-network.js";
-export {
-  /** An alias of `VirtualEventLoop`, kept because earlier releases exported this name. */
-  VirtualEventLoop as TurnedLoop,
-  VirtualEventLoop,
-} from "./virtual-loop.js";
+export { VirtualEventLoop } from "./virtual-loop.js";
