@@ -85,6 +85,12 @@ test("an error whose causes form a cycle or cannot be read still fails its run",
   ]);
 });
 
+test("the option `lateMs` is rejected, and the error lists `late`", async () => {
+  const client = (await begin()).connect();
+  const options = { every: "1m", lateMs: 1_000 };
+  expect(() => client.schedule("report", options)).toThrow(/^unknown option lateMs; .* late,/);
+});
+
 test("`reason` and `why` cannot both be given", async () => {
   const client = (await begin()).connect();
   const [both, rejected] = [{ reason: "a", why: "b" }, { code: "INVALID_PARAMETER" }];

@@ -224,7 +224,7 @@ function scheduleOf(client: Client, job: string, { cron, onAbandon, late, retry 
     isSlotShared: true,
     ...(cron === undefined ? {} : { asJob: true }),
     ...(onAbandon === undefined ? {} : { onAbandon }),
-    ...(late === undefined ? {} : { lateMs: late }),
+    ...(late === undefined ? {} : { late }),
     ...(retry === undefined ? {} : { retry }),
   });
 }

@@ -10,7 +10,7 @@ test("the messages tell of a failure, three nights without a cluster, and the re
   for (let count = 0; count < 2; count++) rig.start();
   let isFixed = false;
   const done: number[] = [];
-  void operator.schedule("report", { cron: "*/5 * * * *", lateMs: MINUTE }).work(
+  void operator.schedule("report", { cron: "*/5 * * * *", late: MINUTE }).work(
     async ({ scheduledAt }) => {
       if (!isFixed) throw new Error("the disk is full");
       done.push(scheduledAt.getTime());

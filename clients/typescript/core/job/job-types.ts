@@ -37,8 +37,6 @@ export interface ScheduleOptions {
    * no limit, but a run that is waiting for a worker is missed when the next run is due.
    */
   readonly late?: Duration;
-  /** The same as `late`, in milliseconds. */
-  readonly lateMs?: number;
   /**
    * For `work`: what happens to a run while the previous run is in progress. The run is skipped,
    * waits for the previous run, or starts concurrently. Default: `skip`.

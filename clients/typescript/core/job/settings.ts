@@ -23,7 +23,6 @@ const OPTIONS = new Set([
   "tz",
   "onAbandon",
   "late",
-  "lateMs",
   "retry",
   "asJob",
   "isSlotShared",
@@ -41,11 +40,10 @@ export class ScheduleSettings {
 
   constructor(options: ScheduleOptions) {
     checkOptions(options, OPTIONS);
-    const { cron, every, tz, late, lateMs, maxRun } = options;
+    const { cron, every, tz, late, maxRun } = options;
     if (cron !== undefined && every !== undefined) throw invalid("cron", "used without `every`");
     if (tz !== undefined && cron === undefined && every === undefined)
       throw invalid("tz", "used together with `cron` or `every`");
-    if (late !== undefined && lateMs !== undefined) throw invalid("late", "used without `lateMs`");
     if (options.description !== undefined) checkText("description", options.description);
     // The cluster's rejection would be ignored, and the job would silently not be private.
     if (options.private !== undefined && typeof options.private !== "boolean")
@@ -53,7 +51,7 @@ export class ScheduleSettings {
     this.#options = options;
     this.ticks = every === undefined ? null : ticksOf(every, tz);
     this.isSlotShared = options.isSlotShared === true;
-    this.#lateMs = late === undefined ? lateMs : durationOf("late", late);
+    this.#lateMs = late === undefined ? undefined : durationOf("late", late);
     this.#maxRunMs = maxRun === undefined ? undefined : durationOf("maxRun", maxRun);
   }
 
