@@ -1,5 +1,5 @@
 /** Configuring, listing and repairing the tenants of a queue, with a whole cluster in memory. */
-import type { ItemsOptions, Queue } from "holdfast-client";
+import type { ListingOptions, Queue } from "holdfast-client";
 import { expect, test } from "vitest";
 import { begin } from "../testing/begin.js";
 
@@ -15,7 +15,7 @@ async function withTenants(): Promise<Queue<string>> {
   return queue;
 }
 
-async function valuesOf(queue: Queue<string>, options?: ItemsOptions): Promise<string[]> {
+async function valuesOf(queue: Queue<string>, options?: ListingOptions): Promise<string[]> {
   const values: string[] = [];
   for await (const { text } of queue.items(options)) values.push(JSON.parse(text));
   return values;

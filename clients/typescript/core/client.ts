@@ -55,7 +55,7 @@ import { PartitionsImpl } from "./partition/partitions.js";
 import type { Platform } from "./platform.js";
 import { type Page, pageOf } from "./protocol/parse.js";
 import { QueueImpl, SequenceImpl } from "./queue/queue.js";
-import type { ClientQueue, QueueCodec, Sequence } from "./queue/queue-types.js";
+import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 import { Call, genericPolicy } from "./request/call.js";
 import { noLocalNode, rejectedByAll } from "./request/failures.js";
 import { Requests } from "./request/requests.js";
@@ -217,7 +217,7 @@ class ClientImpl implements Client {
     return listJobs(this.#context, options);
   }
 
-  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): ClientQueue<T> {
+  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T> {
     return new QueueImpl(this.#context, this.#session, name, options);
   }
 

@@ -17,7 +17,7 @@ import type {
 } from "./lock/lock-types.js";
 import type { Partitions, PartitionsOptions } from "./partition/partition-types.js";
 import type { Key, Value } from "./protocol/text.js";
-import type { ClientQueue, QueueCodec, Sequence } from "./queue/queue-types.js";
+import type { Queue, QueueCodec, Sequence } from "./queue/queue-types.js";
 
 export type { Key, Value };
 
@@ -168,7 +168,7 @@ export interface Client extends Session {
     },
   ): AsyncIterable<JobInfo>;
   /** Returns a handle for the work queue with this name, without sending a request. */
-  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): ClientQueue<T>;
+  queue<T = unknown>(name: string, options?: { readonly codec?: QueueCodec<T> }): Queue<T>;
   /** Returns a handle for the sequence with this name, without sending a request. */
   sequence(name: string): Sequence;
   /** Returns a handle for a set of partitions, without sending a request. */

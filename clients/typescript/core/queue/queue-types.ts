@@ -41,10 +41,6 @@ export interface ItemFilter extends GroupFilter {
   readonly tenant?: string;
 }
 
-export interface ItemsOptions extends ItemFilter {
-  readonly state?: "dead";
-}
-
 export interface ListingOptions extends ItemFilter {
   /** "waiting" selects the ready and the blocked items. A running item is "claimed". */
   readonly state?: StoredItem["state"] | "waiting";
@@ -333,8 +329,8 @@ export interface Queue<T = unknown> {
    * first, followed by the oldest backlogs.
    */
   groups(options?: GroupsOptions): Promise<QueueGroups>;
-  /** Lists the items, oldest first, without claiming them. */
-  items(options?: ItemsOptions): AsyncIterable<StoredItem>;
+  /** Lists the items without claiming them, by default in all states and oldest first. */
+  items(options?: ListingOptions): AsyncIterable<StoredItem>;
   /** Changes the given settings and leaves the others unchanged. */
   configure(settings: Partial<QueueSettings>, options?: CallOptions): Promise<QueueSettings>;
   /**
@@ -370,26 +366,6 @@ export interface Queue<T = unknown> {
    */
   requeue(which?: readonly number[] | "dead", options?: ItemFilter): Promise<number>;
   /**
-   * Deletes the given items, all dead items, or all items. Resolves with the number of deleted
-   * items. `group` and `tenant` limit "dead" or "all" to one group or tenant, and an undefined or
-   * empty name is rejected. `by` and `why` are recorded in the audit log.
-   */
-  purge(which: readonly number[] | "dead" | "all", options?: PurgeOptions): Promise<number>;
-  /**
-   * Deletes the queue's dedupe keys and keeps its items. A repeated push is then accepted again.
-   * Resolves with the number of deleted keys.
-   */
-  dropKeys(options?: DropKeysOptions): Promise<number>;
-}
-
-/**
- * The result of `client.queue(name)`. Its further selections are not part of `Queue`, so that a
- * program's own implementation of that interface does not have to handle them.
- */
-export interface ClientQueue<T = unknown> extends Queue<T> {
-  /** Lists the items without claiming them, by default in all states and oldest first. */
-  items(options?: ListingOptions): AsyncIterable<StoredItem>;
-  /**
    * Deletes the given items, or a selection, and resolves with their number. "waiting" selects the
    * ready and the blocked items, whereas "all" also interrupts the running items. `group` and
    * `tenant` limit a selection, and an undefined or empty name is rejected. `by` and `why` are
@@ -399,6 +375,11 @@ export interface ClientQueue<T = unknown> extends Queue<T> {
     which: readonly number[] | "dead" | "waiting" | "all",
     options?: PurgeOptions,
   ): Promise<number>;
+  /**
+   * Deletes the queue's dedupe keys and keeps its items. A repeated push is then accepted again.
+   * Resolves with the number of deleted keys.
+   */
+  dropKeys(options?: DropKeysOptions): Promise<number>;
 }
 
 export interface NextOptions extends CallOptions {

@@ -23,7 +23,6 @@ import { QueuePushes } from "./queue-pushes.js";
 import { configureTenants, limitTenant, listTenants } from "./queue-tenants.js";
 import type {
   ClaimOptions,
-  ClientQueue,
   DropKeysOptions,
   GroupsOptions,
   Item,
@@ -35,6 +34,7 @@ import type {
   PushCallOptions,
   Pushed,
   PushOptions,
+  Queue,
   QueueCodec,
   QueueExpectation,
   QueueGroups,
@@ -70,7 +70,7 @@ const WORK_OPTIONS = new Set([
 ]);
 const WORKER_TTL_MS = 30_000;
 
-export class QueueImpl<T> implements ClientQueue<T> {
+export class QueueImpl<T> implements Queue<T> {
   readonly name: string;
   readonly #context: ClientContext;
   readonly #session: SessionImpl;
