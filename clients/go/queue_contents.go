@@ -10,34 +10,29 @@ const maxItemsPerChange = 1000
 
 // A StoredItem describes an item that has been listed, not claimed.
 type StoredItem struct {
-	ID      int64
-	State   string // "ready", "blocked", "delayed", "claimed" or "dead"
-	Group   string
-	Labels  map[string]string
-	Data    []byte        // the encoded value
-	Attempt int           // the number of times that the item has been claimed
-	Error   string        // the error of the last failed attempt
-	Owner   string        // the worker that has claimed the item
-	Age     time.Duration // the time since the push
-}
-
-// A ListedItem is a [StoredItem] with further details.
-type ListedItem struct {
-	StoredItem
+	ID        int64
+	State     string // "ready", "blocked", "delayed", "claimed" or "dead"
+	Group     string
+	Labels    map[string]string
+	Data      []byte        // the encoded value
+	Attempt   int           // the number of times that the item has been claimed
+	Error     string        // the error of the last failed attempt
+	Owner     string        // the worker that has claimed the item
+	Age       time.Duration // the time since the push
 	DedupeKey string        // the key that the item holds; listings show only keys with a mode
 	Priority  string        // "high", "normal" or "low", or empty in a queue without priorities
 	DueIn     time.Duration // the time until the item's delay or claim expires, or 0
 }
 
-type wireListedItem struct {
-	ListedItem
+type wireStoredItem struct {
+	StoredItem
 	wireValue
 	AgeMs, DueInMs int64
 }
 
-func (w wireListedItem) listed() ListedItem {
+func (w wireStoredItem) listed() StoredItem {
 	w.Data, w.Age, w.DueIn = w.value(), fromMillis(w.AgeMs), fromMillis(w.DueInMs)
-	return w.ListedItem
+	return w.StoredItem
 }
 
 // A QueueGroup describes a group that has a backlog or dead items.
@@ -93,15 +88,8 @@ func (q *Queue[T]) Groups(ctx context.Context, o GroupsOptions) ([]QueueGroup, i
 // error.
 func (q *Queue[T]) Items(ctx context.Context, s Selection) iter.Seq2[StoredItem, error] {
 	return func(yield func(StoredItem, error) bool) {
-		q.List(ctx, s)(func(item ListedItem, err error) bool { return yield(item.StoredItem, err) })
-	}
-}
-
-// List is like [Queue.Items], but also reports each item's dedupe key, priority and remaining delay.
-func (q *Queue[T]) List(ctx context.Context, s Selection) iter.Seq2[ListedItem, error] {
-	return func(yield func(ListedItem, error) bool) {
 		var page itemPage
-		paged(func(last ListedItem) (_ []ListedItem, _ bool, err error) {
+		paged(func(last StoredItem) (_ []StoredItem, _ bool, err error) {
 			if s.ids != nil || s.key != "" || s.check() != nil {
 				return q.page(ctx, s, last.ID)
 			}
@@ -116,7 +104,7 @@ func (q *Queue[T]) List(ctx context.Context, s Selection) iter.Seq2[ListedItem, 
 }
 
 type itemPage struct {
-	items []ListedItem
+	items []StoredItem
 	more  bool
 	next  string // the cursor of the next page, if the node has sent one
 }
@@ -300,7 +288,7 @@ func (q *Queue[T]) nextIDs(ctx context.Context, s Selection, after int64) ([]int
 }
 
 // page returns the next items, and whether more items may follow.
-func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]ListedItem, bool, error) {
+func (q *Queue[T]) page(ctx context.Context, s Selection, after int64) ([]StoredItem, bool, error) {
 	if err := s.check(); err != nil {
 		return nil, false, err
 	}
@@ -336,14 +324,14 @@ func (q *Queue[T]) fetch(ctx context.Context, s Selection, params fields) (itemP
 	params["state"], params["group"] = optionalText(s.state), optionalText(s.group)
 	params["tenant"] = optionalText(s.tenant)
 	var result struct {
-		Items  []wireListedItem
+		Items  []wireStoredItem
 		More   bool
 		Cursor string
 	}
 	if err := q.call(ctx, "queue.items", params, &result); err != nil {
 		return itemPage{}, err
 	}
-	items := make([]ListedItem, len(result.Items))
+	items := make([]StoredItem, len(result.Items))
 	for i, w := range result.Items {
 		items[i] = w.listed()
 	}

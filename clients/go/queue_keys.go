@@ -7,7 +7,7 @@ import (
 
 // A FoundItem is the result of [Queue.Find] and [Queue.Get].
 type FoundItem[T any] struct {
-	ListedItem
+	StoredItem
 	Value T
 }
 
@@ -23,11 +23,11 @@ func (q *Queue[T]) Get(ctx context.Context, id int64) (item FoundItem[T], found 
 	return q.decoded(q.find(ctx, fields{"id": id}))
 }
 
-func (q *Queue[T]) decoded(w *wireListedItem, err error) (item FoundItem[T], found bool, _ error) {
+func (q *Queue[T]) decoded(w *wireStoredItem, err error) (item FoundItem[T], found bool, _ error) {
 	if w == nil {
 		return item, false, err
 	}
-	item.ListedItem = w.listed()
+	item.StoredItem = w.listed()
 	if item.Value, err = q.codec.Decode(item.Data); err != nil {
 		err = fmt.Errorf("holdfast: item %d of %s cannot be decoded: %w", item.ID, q.name, err)
 	}
@@ -35,8 +35,8 @@ func (q *Queue[T]) decoded(w *wireListedItem, err error) (item FoundItem[T], fou
 }
 
 // find returns nil if there is no such item.
-func (q *Queue[T]) find(ctx context.Context, which fields) (*wireListedItem, error) {
-	var result struct{ Item *wireListedItem }
+func (q *Queue[T]) find(ctx context.Context, which fields) (*wireStoredItem, error) {
+	var result struct{ Item *wireStoredItem }
 	if err := q.call(ctx, "queue.find", which, &result); err != nil {
 		return nil, err
 	}

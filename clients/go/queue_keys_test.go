@@ -96,7 +96,7 @@ func TestPrioritiesAndExpiryAreTurnedOnAndOff(t *testing.T) {
 	item, _, _ := queue.Find(ctx, "k")
 	wantEqual(t, "the item's level", item.Priority, "high")
 	var listed []string
-	for item, err := range queue.List(ctx, AllItems()) {
+	for item, err := range queue.Items(ctx, AllItems()) {
 		check(err)
 		listed = append(listed, item.Priority+":"+item.DedupeKey)
 	}
