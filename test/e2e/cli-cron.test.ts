@@ -175,7 +175,11 @@ test("a host resumes its named job that another host paused as removed during th
 test("job forget changes nothing while the job has a worker, unless it is forced", async () => {
   start("job", "work", "busy", "--cron", RARELY, "--", "true");
   await expect.poll(() => shown("busy")).toMatch(/Workers +\S+@/);
-  await run("job", "pause", "busy", "--why", "retired");
+  expect(await run("job", "pause", "busy", "--why", "retired")).toMatchObject({
+    code: 2,
+    err: expect.stringContaining("unknown option '--why': use --reason"),
+  });
+  await run("job", "pause", "busy", "--reason", "retired");
   const refused = await run("job", "forget", "busy");
   expect(refused).toMatchObject({
     code: 4,

@@ -88,7 +88,7 @@ def test_a_failed_run_is_retried(holdfast):
 def test_a_worker_declares_a_forgotten_job_again(holdfast):
     job = holdfast.schedule("report", cron=RARELY)
     with working(job, lambda _run: None):
-        assert job.pause(why="maintenance")
+        assert job.pause(reason="maintenance")
         assert job.forget() == 0
         assert "paused" not in until(job.inspect)
         assert not job.resume()

@@ -98,8 +98,8 @@ def test_the_holder_is_asked_for_it(holdfast):
     with holdfast.lock("x") as held:
         held.on_yield_asked(asked.append)
         held.annotate("3 of 7 tables")
-        with pytest.raises(HoldfastError, match="without why"):
-            holdfast.lock("x").ask_to_yield(why="deploy", reason="deploy")
+        with pytest.raises(TypeError, match="why"):
+            holdfast.lock("x").ask_to_yield(why="deploy")
         holdfast.lock("x").ask_to_yield(reason="deploy", grace="30s")
         until(lambda: asked)
         assert (asked[0].why, asked[0].grace) == ("deploy", 30)

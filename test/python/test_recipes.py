@@ -152,7 +152,7 @@ def test_a_leader_hands_over_to_the_candidate_it_chooses(holdfast):
 def test_one_reader_is_broken_by_its_key(holdfast):
     lock = holdfast.lock("x", shared=True)
     one, other = lock.acquire(), lock.acquire()
-    assert lock.break_(key=one.key, why="stuck", force=True)
+    assert lock.break_(key=one.key, reason="stuck", force=True)
     until(lambda: one.lost)
     other.confirm()
 

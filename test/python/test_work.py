@@ -49,7 +49,7 @@ def test_an_item_is_acknowledged_together_with_its_result(holdfast):
 def test_items_are_purged_with_a_reason(holdfast):
     queue = holdfast.queue("orders")
     queue.push_all([1, 2])
-    assert queue.purge("all", why="they were test orders") == 2
+    assert queue.purge("all", reason="they were test orders") == 2
     assert list(queue.items()) == []
 
 

@@ -91,9 +91,9 @@ test("the option `lateMs` is rejected, and the error lists `late`", async () => 
   expect(() => client.schedule("report", options)).toThrow(/^unknown option lateMs; .* late,/);
 });
 
-test("`reason` and `why` cannot both be given", async () => {
+test("the option `why` is rejected, also beside `reason`", async () => {
   const client = (await begin()).connect();
-  const [both, rejected] = [{ reason: "a", why: "b" }, { code: "INVALID_PARAMETER" }];
+  const [both, rejected] = [{ reason: "a", why: "b" }, { code: "UNKNOWN_FIELD" }];
   await expect(client.schedule("report").pause(both)).rejects.toMatchObject(rejected);
   await expect(client.queue("mails").purge("all", both)).rejects.toMatchObject(rejected);
 });

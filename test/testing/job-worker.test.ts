@@ -174,7 +174,7 @@ describe("the workers of a job", () => {
   test("get no runs while the job is paused", async () => {
     const t = await begin({ nodes: 1 });
     const a = await startWorker(t, OFTEN);
-    expect(await a.job.pause({ why: "maintenance" })).toBe(true);
+    expect(await a.job.pause({ reason: "maintenance" })).toBe(true);
     a.runs.length = 0;
     await t.advance(6_000);
     expect(a.runs).toEqual([]);

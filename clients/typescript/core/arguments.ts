@@ -70,16 +70,6 @@ export function checkNoGenerator(value: unknown): void {
     throw invalid("fn", "an ordinary or async function, because a generator's body would not run");
 }
 
-/** Returns the option `reason`, which may also be given under its older name `why`. */
-export function reasonOf(options?: {
-  readonly reason?: string;
-  readonly why?: string;
-}): string | undefined {
-  if (options?.reason !== undefined && options.why !== undefined)
-    throw invalid("reason", "given without `why`, which means the same");
-  return options?.reason ?? options?.why;
-}
-
 export const isSignal = (value: unknown): value is AbortSignal =>
   typeof value === "object" &&
   value !== null &&

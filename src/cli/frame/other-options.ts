@@ -48,7 +48,7 @@ const FLOCK_OPTIONS: Readonly<Record<string, string>> = {
   "-c": "put the command to run after --, as in -- sh -c 'one; two'",
 };
 
-/** Advice for a guessed subcommand that a command lacks, by the command's name. */
+/** Advice for a subcommand or an option that a command lacks, by the command's name. */
 const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = new Map([
   [
     "auth",
@@ -61,6 +61,7 @@ const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = n
       "backups are your own files; to inspect a backup, run holdfast backup show FILE",
     ],
   ],
+  ["pause", ["unknown option '--why'", "use --reason"]],
   ["seq", ["too many arguments", "seq has no subcommands; see holdfast sequence --help"]],
 ]);
 

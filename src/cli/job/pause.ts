@@ -1,5 +1,5 @@
 /** `job pause` and `job resume`, for one job or for all jobs with a prefix. */
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import type { JobInfo } from "holdfast-client";
 import { LIMITS, REMOVED_LINE } from "holdfast-protocol";
 import { type CommonOptions, type Context, misuseError } from "../frame/context.js";
@@ -15,7 +15,6 @@ interface PauseOptions extends CommonOptions {
   readonly for?: number;
   readonly prefix?: boolean;
   readonly reason?: string;
-  readonly why?: string;
 }
 
 interface Outcome {
@@ -47,7 +46,7 @@ async function forPrefix(
 }
 
 const pause: Act<PauseOptions> = async (context, name, options) => {
-  const { reason: why = options.why } = options;
+  const { reason: why } = options;
   const pauseOne = async (job: string): Promise<Outcome> => {
     const params = { job, by: defaultAsker(), ...(why === undefined ? {} : { why }) };
     const end = options.for === undefined ? {} : { forMs: Math.round(options.for) };
@@ -95,7 +94,6 @@ export const pauseCommand = (): Command =>
   jobSubcommand("pause", "Start no more scheduled runs of a job, on any host.", pause)
     .option("--for <duration>", "resume automatically after this time", pauseMs)
     .option("--reason <text>", "reason, shown to others")
-    .addOption(new Option("--why <text>", "the older name of --reason").conflicts("reason"))
     .option("--prefix", "pause all jobs whose names begin with NAME, unless they are paused");
 
 export const resumeCommand = (): Command =>

@@ -262,8 +262,8 @@ export function purge(): Command {
     return withContext(options, async context => {
       const { client } = context;
       const which = SELECTIONS.find(one => options[one] === true) ?? ids;
-      const { reason: why, includeDelayed = false } = options;
-      const said = why === undefined ? {} : { by: defaultAsker(), why };
+      const { reason, includeDelayed = false } = options;
+      const said = reason === undefined ? {} : { by: defaultAsker(), reason };
       return removeAll(
         context,
         options.prefix === true ? await queuesBelow(client, name) : [name],

@@ -232,7 +232,7 @@ export const deleteItems = (chosen: Chosen): Action => ({
       : state === "waiting"
         ? hf()
             .queue(name)
-            .purge(state, { ...part, by, why })
+            .purge(state, { ...part, by, reason: why })
         : inBatches(chosen, purge));
     chosen.onDone?.();
     return `Deleted ${itemsText(count)}.`;
@@ -251,7 +251,7 @@ export const deleteGroup = (name: string, group: string, known: number): Action 
   reason: "wanted",
   isDangerous: true,
   run: async ({ by, why }) => {
-    const count = await hf().queue(name).purge("all", { group, by, why });
+    const count = await hf().queue(name).purge("all", { group, by, reason: why });
     return `Deleted ${itemsText(count)}.`;
   },
 });

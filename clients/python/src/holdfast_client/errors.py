@@ -171,10 +171,3 @@ def blame(ended: Mapping[str, Any]) -> str:
     """Formats who ended a grant and why, for use in a message."""
     by = f" by {ended['by']}" if ended.get("by") else ""
     return by + (f" ({ended['why']})" if ended.get("why") else "")
-
-
-def reason_of(reason: str | None, why: str | None) -> str | None:
-    """Returns the argument that was given as `reason`, or under its older name `why`."""
-    if reason is not None and why is not None:
-        raise invalid("reason", "given without why, which means the same")
-    return why if reason is None else reason

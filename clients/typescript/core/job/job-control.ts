@@ -1,6 +1,6 @@
 /** Defines, inspects, controls and lists the jobs whose schedule is stored in the cluster. */
 import type { OperationName, WireResultOf } from "holdfast-protocol";
-import { CALL_OPTIONS, callOptions, checkOptions, invalid, reasonOf } from "../arguments.js";
+import { CALL_OPTIONS, callOptions, checkOptions, invalid } from "../arguments.js";
 import { asIs, type ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import { pageOf } from "../protocol/parse.js";
@@ -25,7 +25,7 @@ import { durationOf, present, type ScheduleSettings, timeOf } from "./settings.j
 
 const INSPECT_OPTIONS = callOptions("runs");
 const LOGS_OPTIONS = callOptions("at", "failed");
-const PAUSE_OPTIONS = callOptions("for", "reason", "why");
+const PAUSE_OPTIONS = callOptions("for", "reason");
 const BACKFILL_OPTIONS = callOptions("from", "to", "dryRun");
 const STOP_OPTIONS = callOptions("at", "reason", "grace");
 const LIST_OPTIONS = callOptions("prefix", "runs");
@@ -77,7 +77,7 @@ export class JobControl {
 
   async pause(options?: PauseOptions): Promise<boolean> {
     const forMs = optionalDuration("for", options?.for);
-    const params = { by: this.#by, why: reasonOf(options), forMs };
+    const params = { by: this.#by, why: options?.reason, forMs };
     return (await this.#call("job.pause", params, options, PAUSE_OPTIONS)).changed === true;
   }
 

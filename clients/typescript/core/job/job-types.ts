@@ -102,8 +102,6 @@ export interface PauseOptions extends CallOptions {
   /** Resumes the job automatically after this time. Default: the pause has no end. */
   readonly for?: Duration;
   readonly reason?: string;
-  /** The same as `reason`. */
-  readonly why?: string;
 }
 
 export interface LogsOptions extends CallOptions {

@@ -1,5 +1,5 @@
 /** Lists, requeues and deletes the items of a work queue, and lists its groups. */
-import { callOptions, checkName, checkOptions, invalid, reasonOf } from "../arguments.js";
+import { callOptions, checkName, checkOptions, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import { HoldfastError } from "../errors.js";
 import { type Page, pageOf } from "../protocol/parse.js";
@@ -20,7 +20,7 @@ import type {
 const GROUPS_OPTIONS = callOptions("group", "limit");
 const ITEMS_OPTIONS = callOptions("state", "group", "tenant", "newestFirst");
 const REQUEUE_OPTIONS = callOptions("group", "tenant");
-const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "why", "includeDelayed");
+const PURGE_OPTIONS = callOptions("group", "tenant", "by", "reason", "includeDelayed");
 
 const MAX_IDS = 1000;
 
@@ -74,7 +74,7 @@ export class QueueContents {
     checkOptions(options, PURGE_OPTIONS);
     const filter = itemsToPurge(which);
     const part = partToChange(which, options);
-    const params = { ...filter, by: options.by, why: reasonOf(options) };
+    const params = { ...filter, by: options.by, why: options.reason };
     const includeDelayed = options.includeDelayed || undefined;
     if (which === "waiting")
       return this.#change("queue.purge", { ...params, ...part, includeDelayed }, options);

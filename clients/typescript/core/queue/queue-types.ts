@@ -63,8 +63,6 @@ export interface DropKeysOptions extends CallOptions {
 export interface PurgeOptions extends ItemFilter {
   readonly by?: string;
   readonly reason?: string;
-  /** The same as `reason`. */
-  readonly why?: string;
   /** With "waiting", also deletes the items that wait for a delay, a time or a retry. */
   readonly includeDelayed?: boolean;
 }
@@ -368,7 +366,7 @@ export interface Queue<T = unknown> {
   /**
    * Deletes the given items, or a selection, and resolves with their number. "waiting" selects the
    * ready and the blocked items, whereas "all" also interrupts the running items. `group` and
-   * `tenant` limit a selection, and an undefined or empty name is rejected. `by` and `why` are
+   * `tenant` limit a selection, and an undefined or empty name is rejected. `by` and `reason` are
    * recorded in the audit log.
    */
   purge(

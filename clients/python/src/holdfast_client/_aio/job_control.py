@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Union
 
 from .._durations import Duration, ms_of
-from ..errors import HoldfastError, invalid, reason_of
+from ..errors import HoldfastError, invalid
 from .context import Context
 
 #: A datetime with a time zone, or milliseconds since 1970.
@@ -59,16 +59,15 @@ class JobControl:
         *,
         duration: Duration | None = None,
         reason: str | None = None,
-        why: str | None = None,
         timeout: Duration | None = None,
     ) -> bool:
         """Pauses the job on all hosts, for `duration` or until it is resumed.
 
         If the job is already paused, the call replaces the end of the pause, and returns False if
-        that changes nothing. `reason` and `why` mean the same. `timeout` limits only this call.
+        that changes nothing. `timeout` limits only this call.
         """
         for_ms = _optional_duration("duration", duration)
-        params = {"by": self._owner, "why": reason_of(reason, why), "forMs": for_ms}
+        params = {"by": self._owner, "why": reason, "forMs": for_ms}
         return bool((await self._call("job.pause", params, timeout))["changed"])
 
     async def resume(self, timeout: Duration | None = None) -> bool:

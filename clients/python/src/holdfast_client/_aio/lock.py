@@ -14,7 +14,7 @@ from .._durations import Duration, ms_of
 from .._holds import Block, Hold, Holds, per_block
 from .._hook import Hook, Interception, Operation
 from .._private import HidesInternals
-from ..errors import HoldfastError, LockLost, WaitTimeout, invalid, reason_of
+from ..errors import HoldfastError, LockLost, WaitTimeout, invalid
 from .context import bound, nothing
 from .expect import declare_normal
 from .held import Held
@@ -202,46 +202,38 @@ class Lock(HidesInternals):
 
     async def ask_to_yield(
         self,
-        why: str | None = None,
+        reason: str | None = None,
         grace: Duration = 0,
         timeout: Duration | None = None,
-        *,
-        reason: str | None = None,
     ) -> None:
-        """Asks the holders to release the lock. The holders may ignore the request.
-
-        `reason` and `why` mean the same.
-        """
-        why = reason_of(reason, why)
+        """Asks the holders to release the lock. The holders may ignore the request."""
         grace_ms = int(ms_of("grace", grace))
         for name in self.names:
-            params = {"name": name, "graceMs": grace_ms, "why": why, "by": self._by()}
+            params = {"name": name, "graceMs": grace_ms, "why": reason, "by": self._by()}
             await self._session.context.request("lock.yield", params, timeout, nothing)
 
     async def break_(
         self,
         token: int | None = None,
-        why: str | None = None,
+        reason: str | None = None,
         *,
         key: str | None = None,
         force: bool = False,
         timeout: Duration | None = None,
-        reason: str | None = None,
     ) -> bool:
         """Takes the lock from a holder.
 
         Without `force`, the holder gets one TTL of its lease to stop working.
 
         Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
-        `reason` is required, and `why` means the same.
+        `reason` is required.
         """
         if (token is None) == (key is None):
             raise invalid("break_", "given either the token of a grant or its key")
-        why = reason_of(reason, why)
-        if why is None:
-            raise invalid("why", "given, because the holder and the audit log show it")
+        if reason is None:
+            raise invalid("reason", "given, because the holder and the audit log show it")
         grant = {"name": self.name, "token": token} if key is None else {"key": key}
-        params: dict[str, Any] = {**grant, "why": why, "by": self._by()}
+        params: dict[str, Any] = {**grant, "why": reason, "by": self._by()}
         if force:
             params["force"] = True
         context = self._session.context

@@ -18,7 +18,7 @@ from .._core.wire import FRAME_BYTES, bytes_of
 from .._durations import Duration, ms_of
 from .._private import HidesInternals
 from .._values import JSON, Codec, V, to_json, to_short_json
-from ..errors import HoldfastError, invalid, reason_of
+from ..errors import HoldfastError, invalid
 from .attempt import reject_generator
 from .audit import audit_fields
 from .context import Context, log
@@ -606,7 +606,6 @@ class Queue(HidesInternals, Generic[V]):
         group: str = ANY_GROUP,
         tenant: str = ANY_TENANT,
         reason: str | None = None,
-        why: str | None = None,
         include_delayed: bool = False,
     ) -> int:
         """Deletes the given items, or a selection. Returns the count.
@@ -615,14 +614,14 @@ class Queue(HidesInternals, Generic[V]):
         that wait for a delay, a time or a retry. "all" also interrupts the running items.
 
         `group` and `tenant` limit a selection to one group or tenant. None is rejected.
-        `reason` is recorded in the audit log, and `why` means the same.
+        `reason` is recorded in the audit log.
         """
         params: dict[str, Any] = {}
         if isinstance(which, str) and which in ("dead", "waiting"):
             params["state"] = which
         elif which != "all":
             params["ids"] = _ids("which", which, 'a list of item ids, "dead", "waiting" or "all"')
-        params.update(audit_fields(self._context, reason_of(reason, why)))
+        params.update(audit_fields(self._context, reason))
         part = _part(group, tenant, params.get("ids"))
         if params.get("state") == "waiting":
             params.update(part, includeDelayed=include_delayed or None)

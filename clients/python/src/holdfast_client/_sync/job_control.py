@@ -43,17 +43,14 @@ class JobControl(Bridge[AioSchedule]):
         *,
         duration: Duration | None = None,
         reason: str | None = None,
-        why: str | None = None,
         timeout: Duration | None = None,
     ) -> bool:
         """Pauses the job on all hosts, for `duration` or until it is resumed.
 
         If the job is already paused, the call replaces the end of the pause, and returns False if
-        that changes nothing. `reason` and `why` mean the same. `timeout` limits only this call.
+        that changes nothing. `timeout` limits only this call.
         """
-        return self._run(
-            lambda job: job.pause(duration=duration, reason=reason, why=why, timeout=timeout)
-        )
+        return self._run(lambda job: job.pause(duration=duration, reason=reason, timeout=timeout))
 
     def resume(self, timeout: Duration | None = None) -> bool:
         """Resumes the job. Paused runs are not made up for. Returns False if it was not paused."""

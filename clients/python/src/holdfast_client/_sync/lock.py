@@ -17,7 +17,7 @@ from .._durations import Duration
 from .._holds import Block, Hold, Holds, per_block
 from .._hook import Interception, Operation
 from .._threads import current
-from ..errors import HoldfastError, LockLost, WaitTimeout, reason_of
+from ..errors import HoldfastError, LockLost, WaitTimeout
 from .blocking import call_blocking, require_blocking
 from .bridge import Bridge
 from .connection import Connection
@@ -161,17 +161,12 @@ class Lock(Bridge[AioLock]):
 
     def ask_to_yield(
         self,
-        why: str | None = None,
+        reason: str | None = None,
         grace: Duration = 0,
         timeout: Duration | None = None,
-        *,
-        reason: str | None = None,
     ) -> None:
-        """Asks the holders to release the lock. The holders may ignore the request.
-
-        `reason` and `why` mean the same.
-        """
-        self._run(lambda lock: lock.ask_to_yield(why, grace, timeout, reason=reason))
+        """Asks the holders to release the lock. The holders may ignore the request."""
+        self._run(lambda lock: lock.ask_to_yield(reason, grace, timeout))
 
     def expect(
         self,
@@ -190,23 +185,21 @@ class Lock(Bridge[AioLock]):
     def break_(
         self,
         token: int | None = None,
-        why: str | None = None,
+        reason: str | None = None,
         *,
         key: str | None = None,
         force: bool = False,
         timeout: Duration | None = None,
-        reason: str | None = None,
     ) -> bool:
         """Takes the lock from a holder.
 
         Without `force`, the holder gets one TTL of its lease to stop working.
 
         Identify the grant by `token` or by `key`. Readers share a token, so use `key` for a reader.
-        `reason` is required, and `why` means the same.
+        `reason` is required.
         """
-        why = reason_of(reason, why)
         return self._run(
-            lambda lock: lock.break_(token, why, key=key, force=force, timeout=timeout)
+            lambda lock: lock.break_(token, reason, key=key, force=force, timeout=timeout)
         )
 
 

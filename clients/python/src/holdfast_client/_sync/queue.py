@@ -484,7 +484,6 @@ class Queue(Bridge[AioQueue[V]]):
         group: str = ANY_GROUP,
         tenant: str = ANY_TENANT,
         reason: str | None = None,
-        why: str | None = None,
         include_delayed: bool = False,
     ) -> int:
         """Deletes the given items, or a selection. Returns the count.
@@ -493,7 +492,7 @@ class Queue(Bridge[AioQueue[V]]):
         that wait for a delay, a time or a retry. "all" also interrupts the running items.
 
         `group` and `tenant` limit a selection to one group or tenant. None is rejected.
-        `reason` is recorded in the audit log, and `why` means the same.
+        `reason` is recorded in the audit log.
         """
         return self._run(
             lambda queue: queue.purge(
@@ -502,7 +501,6 @@ class Queue(Bridge[AioQueue[V]]):
                 group=group,
                 tenant=tenant,
                 reason=reason,
-                why=why,
                 include_delayed=include_delayed,
             )
         )
