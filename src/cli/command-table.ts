@@ -149,11 +149,6 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => [(await import("./once/command.js")).onceCommand],
   },
   {
-    names: ["runs"],
-    group: OLDER,
-    load: async () => [(await import("./job/runs.js")).runsCommand],
-  },
-  {
     names: ["licenses", "licences"],
     group: OTHERS,
     load: async () => [(await import("./licenses.js")).licensesCommand],

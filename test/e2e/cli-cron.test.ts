@@ -114,8 +114,7 @@ test("another host takes over the run of a killed host, and both attempts are li
   await first.printed(/(attempt 1)/);
   first.signal("SIGKILL");
   await work("--owner", "web2").printed(/(\[kill\] attempt 2)/);
-  const runs = async () => (await run("runs", "kill")).out;
-  await expect.poll(runs).toMatch(/done .* web2.*\n.* abandoned .* web1/);
+  await expect.poll(() => shown("kill")).toMatch(/done .* web2.*\n.* abandoned .* web1/);
 });
 
 test("once --cron runs the latest scheduled time on one host", async () => {
@@ -185,7 +184,6 @@ test("job forget changes nothing while the job has a worker, unless it is forced
     code: 4,
     err: expect.stringContaining("stop the workers first"),
   });
-  expect(await run("runs", "busy", "--forget")).toMatchObject({ code: 4, out: "" });
   expect(await shown("busy")).toContain("retired");
   expect((await run("job", "forget", "busy", "--force")).code).toBe(0);
   expect(await shown("busy")).not.toContain("retired");

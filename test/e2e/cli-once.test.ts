@@ -99,8 +99,8 @@ describe("the outcome of the run", () => {
 
   test("can be replaced by running it again with --retry, for the tick in the list", async () => {
     expect((await run("again", ...shell("exit 7"))).code).toBe(7);
-    const { out } = await holdfast(["runs", "again"], { endpoints: endpoint() });
-    const tick = /^\S+Z/m.exec(out)?.[0] ?? "";
+    const { out } = await holdfast(["job", "show", "again", "--json"], { endpoints: endpoint() });
+    const tick = new Date(JSON.parse(out).lastRuns[0].slot).toISOString();
     const retry = ["--at", tick, "--retry", "--", "echo", "ran"];
     expect(await run("again", ...retry)).toMatchObject({ code: 0, out: "ran\n" });
     const third = await run("again", ...retry);
@@ -198,28 +198,36 @@ test("a day without a run in UTC is reported before and on that day, and has one
 test("the runs of a job are listed with their outcome, and who shows the last one", async () => {
   const owner = ["--owner", "cron@web1"];
   expect((await run("listed", ...owner, ...shell("exit 7"))).code).toBe(7);
-  const { code, out } = await holdfast(["runs", "listed"], { endpoints: endpoint() });
+  const job = (...args: string[]) => holdfast(["job", ...args], { endpoints: endpoint() });
+  const { code, out } = await job("show", "listed");
   const tick = new Date(SLOT).toISOString().replace(".000Z", "Z");
   expect(code).toBe(0);
-  expect(out).toMatch(/^SCHEDULED +OUTCOME +DURATION +HOST +NOTE\n/);
+  expect(out).toMatch(/^SCHEDULED +OUTCOME +DURATION +HOST +NOTE$/m);
   expect(out).toMatch(
-    new RegExp(`\n${tick} +failed +\\d+ m?s +cron@web1 +the command's exit code was 7\n$`),
+    new RegExp(
+      `${tick.slice(0, 10)} .* failed +\\d+ m?s +cron@web1 +the command's exit code was 7\n$`,
+    ),
   );
-  const json = await holdfast(["runs", "listed", "--json"], { endpoints: endpoint() });
-  expect(JSON.parse(json.out)).toMatchObject([{ slot: SLOT, tick, state: "failed" }]);
+  const json = await job("show", "listed", "--json");
+  expect(JSON.parse(json.out).lastRuns).toMatchObject([{ slot: SLOT, state: "failed" }]);
   const who = await holdfast(["who", "listed"], { endpoints: endpoint() });
   expect(who).toMatchObject({
     code: 1,
     out: expect.stringContaining(`${tick} by cron@web1: failed`),
   });
-  expect((await holdfast(["runs", "nothing"], { endpoints: endpoint() })).code).toBe(1);
+  expect((await job("show", "nothing")).code).toBe(1);
 
-  const jobs = await holdfast(["runs"], { endpoints: endpoint() });
-  expect(jobs.out).toMatch(/^JOB +RUNS +LAST RUN +OUTCOME\n/);
-  expect(jobs.out).toMatch(/^listed +\d+ +\d{4}-/m);
-  const forget = await holdfast(["runs", "listed", "--forget"], { endpoints: endpoint() });
-  expect(forget.out).toMatch(/^forgot \d+ runs\n$/);
-  expect((await holdfast(["runs", "listed"], { endpoints: endpoint() })).code).toBe(1);
+  expect((await job("list")).out).toMatch(/^listed .* failed/m);
+  expect((await job("forget", "listed")).code).toBe(0);
+  expect((await job("show", "listed")).code).toBe(1);
+});
+
+test("holdfast runs fails, and names the commands that list runs", async () => {
+  expect(await holdfast(["runs", "listed"], { endpoints: endpoint() })).toMatchObject({
+    code: 2,
+    out: "",
+    err: expect.stringContaining("unknown command 'runs': use holdfast job list"),
+  });
 });
 
 test("a forgotten run is reported as over, not as late", async () => {
@@ -264,7 +272,7 @@ test("a cluster that is away when CMD ends has its outcome later, and the run is
     expect(await first.ended).toMatchObject({ code: 0, err: expect.not.stringMatching(/failed/) });
     const again = await holdfast([...args.slice(0, 4), "--", "echo", "again"], { endpoints });
     expect(again).toMatchObject({ code: 0, out: "" });
-    const runs = await holdfast(["runs", "x"], { endpoints });
+    const runs = await holdfast(["job", "show", "x"], { endpoints });
     expect(runs.out).toMatch(/ done /);
   } finally {
     await own.close();

@@ -51,7 +51,7 @@ test("each team sees and is told only its own names", async () => {
     environment: { HOLDFAST_AUTH_TOKEN_FILE: join(directory, `${team}.token`) },
   });
   const notifiers = TEAMS.map(team => new Holdfast(["notify", "--", "cat"], as(team)));
-  for (const list of [["locks"], ["queue", "list"], ["job", "list"], ["runs"], ["seq", "--list"]]) {
+  for (const list of [["locks"], ["queue", "list"], ["job", "list"], ["seq", "--list"]]) {
     const { code, out } = await holdfast(list, as("billing"));
     expect({ list, code, out }).toEqual({
       list,

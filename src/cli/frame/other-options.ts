@@ -61,6 +61,7 @@ const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = n
       "backups are your own files; to inspect a backup, run holdfast backup show FILE",
     ],
   ],
+  ["holdfast", ["unknown command 'runs'", "use holdfast job list or holdfast job show JOB"]],
   ["pause", ["unknown option '--why'", "use --reason"]],
   ["seq", ["too many arguments", "seq has no subcommands; see holdfast sequence --help"]],
 ]);

@@ -1,4 +1,4 @@
-/** Formats jobs and their runs for `job list`, `job show` and `runs`. */
+/** Formats jobs and their runs for `job list` and `job show`. */
 import { formatDuration, plural, type WireResultOf } from "holdfast-protocol";
 import { printable, table, textOf } from "../frame/output/table.js";
 import { zonedTime } from "./times.js";

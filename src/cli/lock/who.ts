@@ -20,7 +20,7 @@ import { isSequencedIn, keySections } from "../frame/output/related-keys.js";
 import { printable, tableRows, terminalColumns } from "../frame/output/table.js";
 import { painted, wrap } from "../frame/output/terminal.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { describeLastRun } from "../job/runs.js";
+import { describeLastRun } from "../job/last-run.js";
 import { describeRuns, runsOf } from "./job-runs.js";
 import { describeLookalike } from "./lookalikes.js";
 
