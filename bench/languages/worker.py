@@ -20,7 +20,7 @@ def work(kind: str, identity: int, token: int, seconds: float) -> None:
         file.write(f"end {kind} {identity} {token} python\n".encode())
 
 
-@hf.schedule("job", cron="* * * * * *", overlap="wait")
+@hf.job("job", cron="* * * * * *", overlap="wait")
 def perform(run: JobRun) -> None:
     work("run", round(run.scheduled_at.timestamp() * 1000), run.token, 0.3)
 
@@ -35,6 +35,7 @@ def lead() -> None:
         election.run_while_leading("python", lambda term: work("term", term.token, term.token, 0.2))
 
 
+hf.start_jobs()
 threading.Thread(target=lead, daemon=True).start()
 threading.Thread(target=lambda: queue.work(handle, ttl=60), daemon=True).start()
 while True:

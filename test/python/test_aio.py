@@ -118,14 +118,15 @@ def test_a_worker_that_is_cancelled_while_it_drains_gives_its_items_back(run):
     run(work)
 
 
-def test_a_decorated_coroutine_is_called_at_each_tick(run):
+def test_a_decorated_coroutine_is_called_at_each_interval(run):
     async def work(hf):
         slots = []
 
-        @hf.schedule("often", every=1)
+        @hf.job("often", every=1)
         async def often(run):
             slots.append(run.slot)
 
+        await hf.start_jobs()
         await soon(lambda: len(slots) == 2)
         assert slots[0] < slots[1]
 

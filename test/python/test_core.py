@@ -190,9 +190,7 @@ HOUR = 3_600_000
     ],
 )
 def test_ticks(now, every, zone, tick):
-    ticks = Ticks(every, zone)
-    assert ticks.at(now) == tick
-    assert ticks.at(ticks.after(now)) > tick
+    assert Ticks(every, zone).at(now) == tick
 
 
 def test_a_wait_for_a_lock_does_not_hold_up_writes_after_an_outage(platform, engine):

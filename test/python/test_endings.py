@@ -32,7 +32,7 @@ LIMIT = 10
 TOLD_AT = 0.99 * LIMIT - LIMIT / 5
 DRAIN = 4
 #: The cluster enforces no time limit for a run or a tick.
-WITHOUT_LIMIT = "claimed run, run, tick, decorated tick"
+WITHOUT_LIMIT = "claimed run, run, tick"
 
 all_forms = pytest.mark.parametrize("form", FORMS)
 only_threads = pytest.mark.parametrize("work", [ThreadedWork], ids=["threads"], indirect=True)
@@ -80,7 +80,7 @@ def answer_last_request(work):
         "leader": ("election.resign", None),
         "partition": ("", CONTINUES),
         "item": ("queue.ack, queue.claim", CONTINUES),
-        "run, decorated tick": ("slot.finish done", CONTINUES),
+        "run": ("slot.finish done", CONTINUES),
     }
 )
 def test_work_that_returns(work, form, expected):
@@ -105,7 +105,6 @@ def test_work_that_returns(work, form, expected):
         "item": ("queue.nack", CONTINUES),
         "run": ("job.attach, slot.finish failed", CONTINUES),
         "tick": ("slot.finish failed", KeyError),
-        "decorated tick": ("slot.finish failed", CONTINUES),
     }
 )
 def test_work_that_fails(work, form, expected):
@@ -154,7 +153,6 @@ AFTER_A_LOSS = {
     "partition": ("lock.release, lock.acquire", CONTINUES),
     "item": ("queue.nack return, queue.claim", CONTINUES),
     "run": ("lock.release, job.claim", CONTINUES),
-    "decorated tick": ("lock.release", CONTINUES),
 }
 
 
@@ -174,7 +172,6 @@ def test_work_that_loses_its_grant(work, form, expected, lose):
         **{form: AFTER_A_LOSS[form] for form in ("leader", "partition", "item", "run")},
         HANDLES: NOT_OFFERED,
         "block, tick": ("lock.release", KeyError),
-        "decorated tick": ("lock.release", CONTINUES),
     }
 )
 def test_a_failure_after_a_loss_is_not_recorded(work, form, expected):
@@ -223,7 +220,6 @@ def restore_cluster(work):
         "partition": ("lock.acquire", CONTINUES),
         "item": ("queue.nack return, queue.claim", CONTINUES),
         "run": ("job.claim", CONTINUES),
-        "decorated tick": ("slot.claim", CONTINUES),
     }
 )
 def test_work_that_loses_its_lease(work, form, expected, lose):
@@ -276,7 +272,6 @@ def test_work_whose_keepalives_are_not_answered(work, form):
     [
         ("item", "queue.ack", "queue.nack return"),
         ("run", "slot.finish done", "lock.release"),
-        ("decorated tick", "slot.finish done", "lock.release"),
     ],
 )
 def test_only_a_thread_that_never_looked_has_finished_after_a_loss(
@@ -420,14 +415,14 @@ def test_a_late_keepalive_response_does_not_undo_a_loss(work, form):
         "leader": ("election.resign", CONTINUES),
         "partition": ("lock.release", CONTINUES),
         "item": ("queue.nack retry", CONTINUES),
-        "run, decorated tick": ("lock.release", CONTINUES),
+        "run": ("lock.release", CONTINUES),
     }
 )
 def test_work_that_returns_right_after_a_pause(work, form, expected):
     work.start(form)
     # No timer of an asyncio loop is overdue after a suspension, so the function returns first.
     work.time.suspend(TRUSTED_FOR + MOMENT)
-    if work.is_one_of("item, run, decorated tick"):
+    if work.is_one_of("item, run"):
         assert work.held.lost  # A handler that has not seen the loss has finished its work.
     work.finish()
     given_up = [one for one in work.node.sent().split(", ") if one.split()[0] in LAST_REQUESTS]
@@ -469,7 +464,7 @@ def test_the_clock_is_one_that_keeps_running_during_a_suspension(system, name, m
 
 @each_form(
     {
-        f"{HANDLES}, block, leader, tick, decorated tick": NOT_OFFERED,
+        f"{HANDLES}, block, leader, tick": NOT_OFFERED,
         "partition": ("lock.release, lease.revoke", None),
         "item": ("queue.ack, lease.revoke", None),
         "run": ("slot.finish done, lease.revoke", None),
@@ -578,7 +573,6 @@ def test_an_order_to_stop_wakes_a_thread_that_waits_for_its_partition(work, orde
         "leader": ("election.resign, lease.revoke", None),
         "partition, run": ("lock.release, lease.revoke", None),
         "item": ("queue.nack return, lease.revoke", None),
-        "decorated tick": ("lock.release, lease.revoke", CONTINUES),
     }
 )
 def test_close_keeps_the_hold_until_the_function_has_returned(work, form, expected):
@@ -597,7 +591,7 @@ def test_close_keeps_the_hold_until_the_function_has_returned(work, form, expect
         "lock, block": ("lock.release, lease.revoke", ""),
         "leadership, leader": ("election.resign, lease.revoke", ""),
         "claimed item, item": ("queue.ack", "lease.revoke"),
-        "claimed run, run, tick, decorated tick": ("slot.finish done", "lease.revoke"),
+        "claimed run, run, tick": ("slot.finish done", "lease.revoke"),
         "partition": NOT_OFFERED,
     }
 )
@@ -618,7 +612,7 @@ def test_close_revokes_the_lease_after_the_result_of_finished_work(work, form, e
     {
         "lock, leadership, block, leader, partition": NOT_OFFERED,
         "claimed item, item": "queue.ack",
-        "claimed run, run, tick, decorated tick": "slot.finish",
+        "claimed run, run, tick": "slot.finish",
     }
 )
 def test_close_does_not_overtake_the_retry_of_a_result(work, form, expected):
@@ -714,7 +708,7 @@ def test_a_run_is_released_if_the_outcome_of_a_cancelled_caller_is_rejected(work
 @each_form(
     {
         HANDLES: "lease.revoke",
-        "block, partition, run, tick, decorated tick": "lock.release, lease.revoke",
+        "block, partition, run, tick": "lock.release, lease.revoke",
         "leader": "election.resign, lease.revoke",
         "item": "queue.nack return, lease.revoke",
     }
@@ -736,9 +730,8 @@ def test_close_ends_a_wait_at_once(work, form):
     closed = work.close()
     work.time.advance(MOMENT)
     assert (result_of(closed), work.calls, len(work.node.of("lease.revoke"))) == (None, [], 1)
-    if form != "decorated tick":
-        returns = work.is_one_of("leader, partition, item, run")
-        assert work.result == (None if returns else Unavailable)
+    returns = work.is_one_of("leader, partition, item, run")
+    assert work.result == (None if returns else Unavailable)
 
 
 @only_threads
@@ -749,8 +742,6 @@ def test_close_ends_a_wait_at_once(work, form):
         ("item", True, "queue.ack"),
         ("run", False, "lock.release"),
         ("run", True, "slot.finish done"),
-        ("decorated tick", False, "lock.release"),
-        ("decorated tick", True, "lock.release"),
     ],
 )
 def test_a_thread_that_never_looked_finishes_during_close_only_with_the_option(

@@ -106,7 +106,8 @@ def test_sys_exit_in_a_job_is_the_outcome_of_its_run(holdfast, status, state):
     with pytest.raises(SystemExit):
         holdfast.schedule("once", every="1d").run(lambda _run: sys.exit(status))
     assert runs(holdfast, "once") == [state]
-    holdfast.schedule("regular", every=1)(lambda _run: sys.exit(status))
+    holdfast.job("regular", every=1)(lambda _run: sys.exit(status))
+    holdfast.start_jobs()
     until(lambda: state in runs(holdfast, "regular"))
     held.confirm()
 

@@ -142,13 +142,13 @@ def test_a_stray_cancellation_in_a_handler_is_a_failed_attempt(holdfast, stray):
 def test_a_stray_cancellation_fails_a_run_and_does_not_stop_its_job(holdfast):
     async def main():
         async with aio.connect() as hf:
-            hf.schedule("ticks", every=1)(await_a_cancelled_task)
-            hf.schedule("stored", every=1, retries=0)(await_a_cancelled_task)
+            hf.job("stored", every=1)(await_a_cancelled_task)
+            await hf.start_jobs()
             with pytest.raises(asyncio.CancelledError):
                 await hf.schedule("once").run(await_a_cancelled_task, 1)
 
             async def have_failed():
-                for job, count in {"once": 1, "ticks": 2, "stored": 2}.items():
+                for job, count in {"once": 1, "stored": 2}.items():
                     runs = (await hf.call("slot.list", {"job": job}))["runs"]
                     states = [run["state"] for run in runs]
                     assert "abandoned" not in states

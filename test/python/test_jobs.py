@@ -53,7 +53,7 @@ def test_two_workers_perform_each_run_once(holdfast, holdfast_cluster):
 def test_a_decorated_function_runs_until_run_forever_returns(holdfast):
     stop = threading.Event()
 
-    @holdfast.schedule("report", cron=EVERY_SECOND, tz="Europe/Berlin")
+    @holdfast.job("report", cron=EVERY_SECOND, tz="Europe/Berlin")
     def report(_run):
         stop.set()
 
@@ -66,10 +66,9 @@ def test_a_decorated_function_runs_until_run_forever_returns(holdfast):
 
 def test_a_wrong_definition_is_raised_at_once(holdfast):
     job = holdfast.schedule("report", cron="0 25 * * *")
-    for start in (job, job.work):
-        with pytest.raises(HoldfastError, match="25") as rejected:
-            start(print)
-        assert rejected.value.code == "INVALID_PARAMETER"
+    with pytest.raises(HoldfastError, match="25") as rejected:
+        job.work(print)
+    assert rejected.value.code == "INVALID_PARAMETER"
     assert job.inspect() is None
 
 
@@ -176,10 +175,11 @@ def test_async_work_is_cancelled_after_max_run(holdfast, run_async):
     job.run_now()
 
     async def main(hf):
-        @hf.schedule("report", cron=RARELY, max_run=0.05)
+        @hf.job("report", cron=RARELY, max_run=0.05)
         async def report(_run):
             await asyncio.Event().wait()
 
+        await hf.start_jobs()
         await soon(lambda: attempts(job) == ["failed"])
 
     run_async(main)

@@ -70,7 +70,7 @@ def test_a_waiting_request_without_a_lease_is_not_resent(work):
         "block": ("lock.release", None),
         "leader": ("election.resign", None),
         "item": ("queue.ack", CONTINUES),
-        "run, decorated tick": ("slot.finish", CONTINUES),
+        "run": ("slot.finish", CONTINUES),
         "partition": NOT_OFFERED,
     }
 )
@@ -89,7 +89,7 @@ def test_the_last_request_of_work_is_not_resent(work, form, expected):
         "leadership, leader": "election.campaign",
         "claimed item, item": "queue.claim",
         "run": "job.claim",
-        "claimed run, tick, decorated tick": NOT_OFFERED,
+        "claimed run, tick": NOT_OFFERED,
     }
 )
 def test_a_wait_starts_again_on_a_new_lease(work, form, expected):

@@ -249,7 +249,7 @@ def test_an_unclosed_asyncio_client_releases_its_locks_with_its_loop(holdfast):
 def test_an_asyncio_job_may_be_declared_before_the_loop_runs(holdfast):
     hf = aio.connect()
 
-    @hf.schedule("job", every=1)
+    @hf.job("job", every=1)
     async def job(run):
         await run.done()
         asyncio.ensure_future(hf.close())
@@ -258,32 +258,34 @@ def test_an_asyncio_job_may_be_declared_before_the_loop_runs(holdfast):
     assert holdfast.call("slot.list", {"job": "job"})["runs"][0]["state"] == "done"
 
 
-def test_a_script_with_only_a_schedule_says_why_it_exits(holdfast):
+def test_a_script_with_only_a_job_says_why_it_exits(holdfast):
     source = """
         from holdfast_client import connect
         hf = connect()
-        hf.schedule("nightly", every="1d")(lambda run: None)
+        hf.job("nightly", every="1d")(lambda run: None)
     """
     assert "(nightly); call run_forever()" in output_of(source)[1]
 
 
-@pytest.mark.parametrize("when", ["every=1"])
-def test_a_forked_process_does_not_inherit_scheduled_jobs(holdfast, when):
-    source = f"""
-        import os, time
+def test_a_forked_process_does_not_inherit_scheduled_jobs(holdfast):
+    source = """
+        import os, threading
         from holdfast_client import connect
         hf = connect()
-        hf.schedule("forked {when}", {when})(lambda run: hf.kv.put(f"ran/{{os.getpid()}}", ""))
+        hf.job("forked", every=1)(lambda run: hf.kv.put(f"ran/{os.getpid()}", ""))
+        hf.start_jobs()
         closed, close = os.pipe()
         if os.fork() == 0:
             hf.kv.get("x")
             os.read(closed, 1)
             # The parent has stopped, so an inherited job would get the next run.
-            runs = []
-            hf.schedule("clock {when}", {when})(runs.append)
-            while len(runs) < 2:
-                time.sleep(0.01)
-            os._exit(0 if hf.kv.get(f"ran/{{os.getpid()}}") is None else 1)
+            runs, stop = [], threading.Event()
+            def count(run):
+                runs.append(run)
+                if len(runs) == 2:
+                    stop.set()
+            hf.job("clock", every=1).work(count, stop=stop)
+            os._exit(0 if hf.kv.get(f"ran/{os.getpid()}") is None else 1)
         hf.close()
         os.write(close, b"x")
         assert os.wait()[1] == 0

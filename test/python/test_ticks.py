@@ -6,9 +6,8 @@ import time
 from datetime import datetime, timezone
 
 import pytest
-from until import until
 
-from holdfast_client import HoldfastError, connect
+from holdfast_client import HoldfastError, aio, connect
 from holdfast_client._aio import schedule as schedules
 
 #: The tick of these tests started in 1970 and does not end while they run.
@@ -56,39 +55,38 @@ def test_a_call_shortly_before_a_tick_counts_for_that_tick(holdfast, now, early,
     assert holdfast.schedule(f"early-{tick}", every="1h").claim().slot == tick
 
 
-def test_a_decorated_job_takes_over_an_abandoned_run(holdfast, now, monkeypatch):
-    now(CENTURY_MS / 1000 + 60)
+def test_another_client_takes_over_an_abandoned_run(holdfast):
     first = holdfast.schedule("taken", every=CENTURY).claim()
-    claims, taken = [], []
-    claim = schedules.Schedule._claim
-
-    async def counted(self, *args):
-        try:
-            return await claim(self, *args)
-        finally:
-            claims.append(args)
-
-    monkeypatch.setattr(schedules.Schedule, "_claim", counted)
-    with connect(ttl=3) as second:
-        second.schedule("taken", every=CENTURY)(lambda run: taken.append(run.slot))
-        until(lambda: claims)
+    taken = []
+    with connect() as second:
+        schedule = second.schedule("taken", every=CENTURY)
+        assert schedule.claim() is None
         first.release()
-        until(lambda: states(holdfast, "taken") == ["done"])
+        schedule.run(lambda run: taken.append(run.slot))
+    assert states(holdfast, "taken") == ["done"]
     assert taken == [first.slot]
 
 
-def test_a_decorated_job_with_retry_repeats_a_failed_run(holdfast, now):
+def test_a_schedule_with_retry_repeats_a_failed_run(holdfast, now):
     now(CENTURY_MS / 1000 + 60)
-    holdfast.schedule("retried").claim(0).done()
+    schedule = holdfast.schedule("retried", every=CENTURY, retry=True)
     attempts = []
 
-    @holdfast.schedule("retried", every=CENTURY, retry=True)
     def fail_once(run):
         attempts.append(run.slot)
         assert len(attempts) > 1
 
-    until(lambda: states(holdfast, "retried") == ["done", "done"])
+    with pytest.raises(AssertionError):
+        schedule.run(fail_once)
+    schedule.run(fail_once)
+    assert states(holdfast, "retried") == ["done"]
     assert attempts == [CENTURY_MS] * 2
+
+
+def test_a_schedule_is_not_a_decorator(holdfast):
+    for hf in (holdfast, aio.connect()):
+        with pytest.raises(TypeError, match=r"write @hf\.job"):
+            hf.schedule("report", every="1h")(print)
 
 
 def test_a_fraction_of_a_millisecond_is_rejected_without_every(holdfast):

@@ -74,15 +74,16 @@ def test_a_run_fails_if_its_work_returns_after_an_invalid_failure(holdfast):
     assert run["state"] == "failed"
 
 
-def test_a_decorated_function_is_called_at_each_tick(holdfast):
+def test_a_decorated_function_is_called_at_each_interval(holdfast):
     runs = []
 
-    @holdfast.schedule("often", every="1s")
+    @holdfast.job("often", every="1s")
     def often(run):
         runs.append((run.slot, time.time() * 1000))
 
     with pytest.raises(HoldfastError, match="every"):
-        holdfast.schedule("never")(often)
+        holdfast.job("never")(often)
+    holdfast.start_jobs()
     until(lambda: len(runs) >= 2)
     assert all(slot <= at for slot, at in runs)
     assert len({slot for slot, _ in runs}) == len(runs)

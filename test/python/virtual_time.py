@@ -89,7 +89,7 @@ class VirtualTime:
 
             monkeypatch.setattr(module, name, either)
 
-        for module in (platform, runner, schedule):
+        for module in (platform, runner):
             replace(module, "clock", self.since_boot)
         for module in (partitions, pending, pool, runner):
             replace(module, "Wakeup", lambda: Signal(self))

@@ -15,7 +15,7 @@ from holdfast_client import aio, connect
 #: All forms use the default TTL and margin of a client.
 TTL, MARGIN = 15, 3
 HANDLES = "lock, leadership, claimed item, claimed run"
-FORMS = f"{HANDLES}, block, leader, partition, item, run, tick, decorated tick".split(", ")
+FORMS = f"{HANDLES}, block, leader, partition, item, run, tick".split(", ")
 #: The result of a call that has not returned.
 CONTINUES = "continues"
 #: The row of a form to which a test does not apply.
@@ -158,9 +158,6 @@ class ThreadedWork(Work):
         if form == "block":
             with hf.lock("a") as held:
                 return function(held)
-        if form == "decorated tick":
-            hf.schedule("a", every="1h")(function)
-            return CONTINUES
         return _call_with_function(self, form, function)
 
 
@@ -249,9 +246,6 @@ class AsyncioWork(Work):
         if form == "block":
             async with hf.lock("a") as held:
                 return await function(held)
-        if form == "decorated tick":
-            hf.schedule("a", every="1h")(function)
-            return CONTINUES
         return await _call_with_function(self, form, function)
 
 

@@ -14,7 +14,6 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from .errors import invalid
 
 DAY = 86_400_000
-HALF_HOUR = 1_800_000
 
 
 class Ticks:
@@ -63,15 +62,3 @@ class Ticks:
         before a tick counts for that tick. The caller must then wait for the tick.
         """
         return self.at(now + min(self.every / 100, 1000))
-
-    def after(self, now: float) -> float:
-        """Returns the start of the next tick.
-
-        If the next tick cannot be found, returns a time at which to check again.
-        """
-        tick = self.at(now)
-        for shift in (-2, -1, 0, 1, 2):
-            following = tick + self.every + shift * HALF_HOUR
-            if following > now and self.at(following) == following != tick:
-                return following
-        return now + 10_000

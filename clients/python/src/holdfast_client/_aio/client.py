@@ -327,19 +327,15 @@ class Client(HidesInternals):
         retries: int | None = None,
         max_run: Duration | None = None,
     ) -> Schedule:
-        """Returns the schedule of a job. As a decorator, it calls the function for each run.
+        """Returns the schedule of a job, whose `run` and `claim` you call from your own timer.
 
-        Prefer :meth:`job`, which starts nothing on import and always stores the schedule.
+        `run` and `claim` follow this process's clock, and only one process performs each run. A
+        run belongs to a tick of length `every`, in the time zone `tz` or in UTC. A run that is
+        overdue by more than `late` is left out. With ``on_abandon="close"``, a run whose process
+        crashed cannot be claimed again. With `retry`, a failed run can be claimed again.
 
-        Only one process performs each run. Runs are due at the times of
-        `cron`, or at the start of each tick of length `every`, in the time zone `tz` or in UTC. A
-        run that is overdue by more than `late` is left out. With ``on_abandon="close"``, a run
-        whose process crashed is not taken over.
-
-        With `cron`, `overlap`, `retries` or `max_run`, the cluster stores the schedule. `overlap`
-        decides what happens to a run while the previous run is in progress (default: skip). A
-        failed run gets `retries` further attempts, and an attempt fails after `max_run`. Without
-        these options, each process follows its own clock, and `retry` repeats failed runs.
+        `cron`, `overlap`, `retries` and `max_run` apply to `work` and `define`, which store the
+        schedule in the cluster. :meth:`job` describes these options.
         """
         how: dict[str, Any] = {"every": every, "tz": tz, "on_abandon": on_abandon, "late": late}
         how.update(retry=retry, cron=cron, overlap=overlap, retries=retries, max_run=max_run)
@@ -526,7 +522,7 @@ class Client(HidesInternals):
         await self.job_workers().declare_and_start_registered(self._registered_workers())
 
     async def stop_jobs(self, *, drain: Duration | None = None) -> None:
-        """Stops the decorated jobs whose schedule is stored in the cluster, in this process only.
+        """Stops the workers of the :meth:`job` functions, in this process only.
 
         Their runs may continue for `drain` (default: no limit). Raises the error of a worker that
         the cluster has rejected.

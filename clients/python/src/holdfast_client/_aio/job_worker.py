@@ -71,8 +71,6 @@ class Workers:
         self.registered: dict[str, JobWorker] | None = None
         #: The error that stopped a background worker. `run_forever` raises it.
         self.failure: Exception | None = None
-        #: True if the last declaration failed temporarily.
-        self.is_unreachable = False
         self._shared: SharedSession | None = None
         self._next_warning = -FOREVER
         self._stop_count = 0
@@ -114,21 +112,6 @@ class Workers:
                 del self._background[worker]
 
         self._background[worker] = self.context.spawn(run())
-
-    async def declare_and_start(self, worker: JobWorker) -> None:
-        """Like `start`, but raises the error if the cluster rejects the definition.
-
-        If the cluster is unreachable, the worker declares the job later. Only the first job waits
-        for the timeout, so that an outage does not hold up a program that has many jobs.
-        """
-        if not self.is_unreachable:
-            try:
-                await worker.declare()
-            except HoldfastError as error:
-                if not is_temporary(error):
-                    raise
-                self.warn_of_retry(worker.job, error)
-        self.start(worker)
 
     def start_registered(self, workers: Iterable[JobWorker]) -> None:
         """Starts the workers of registered functions, except those that are already running."""
@@ -209,12 +192,7 @@ class JobWorker(BaseWorker[JobRun]):
         return super()._is_past_drain() or self._workers.is_past_drain(self)
 
     async def declare(self) -> None:
-        self._workers.is_unreachable = False
-        try:
-            await self._define(self._definition)
-        except HoldfastError as error:
-            self._workers.is_unreachable = is_temporary(error)
-            raise
+        await self._define(self._definition)
         self._is_declared = True
 
     async def _define(self, definition: Mapping[str, Any]) -> None:

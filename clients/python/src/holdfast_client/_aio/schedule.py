@@ -1,8 +1,8 @@
 """Scheduled jobs.
 
-With `work`, or with a decorator that has a definition, the cluster decides when a run is due.
-Otherwise each process computes the run from its own clock, and the cluster lets only one process at
-a time claim that run.
+With `work` or `@hf.job`, the cluster decides when a run is due. With `run` and `claim`, each
+process computes the run from its own clock, and the cluster lets only one process at a time claim
+that run.
 """
 
 from __future__ import annotations
@@ -14,25 +14,22 @@ import time
 from collections.abc import Awaitable
 from contextlib import suppress
 from datetime import datetime
-from typing import Any, Callable, TypeVar, Union
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, Union
 
 from .._core.platform import FOREVER
 from .._durations import Duration, ms_of
 from .._job_settings import JobSettings
 from .._private import HidesInternals
-from .._ticks import Ticks
 from ..errors import HoldfastError, invalid
-from .attempt import Attempt, as_failure, reject_generator
+from .attempt import as_failure, reject_generator
 from .cancellations import observably
 from .context import log
 from .held import Run
 from .job_control import JobControl
 from .job_run import JobRun
 from .job_worker import JobWorker, Workers, warn_of_schedule
-from .platform import clock
 from .scope import Scope
 from .session import Session
-from .waiting import wait_for
 
 T = TypeVar("T")
 R = TypeVar("R", bound=Callable[[Any], Awaitable[Any]])
@@ -46,14 +43,14 @@ _SCHEDULED_TIME = (
     "the scheduled time in whole seconds, not the current time, or each process would run the job; "
     'pass the same time in all processes, or use schedule(job, every="1d").run(work)'
 )
-#: The pause after a failed claim, in seconds.
-_AGAIN = 5.0
-#: The longest pause before a process claims a run again that it could not complete itself.
-_MAX_BACKOFF = 3600.0
+NO_DECORATOR = (
+    "a schedule is not a decorator; write @hf.job(...), and call hf.run_forever() or "
+    "hf.start_jobs()"
+)
 
 
 class Schedule(HidesInternals, JobControl):
-    _internal = "keep needs_definition regular settings ticks worker workers"
+    _internal = "settings ticks worker workers"
 
     def __init__(self, session: Session, workers: Workers, settings: JobSettings) -> None:
         super().__init__(session.context, settings.job)
@@ -61,10 +58,6 @@ class Schedule(HidesInternals, JobControl):
         self.workers = workers
         self.settings = settings
         self.ticks = settings.ticks
-
-    @property
-    def needs_definition(self) -> bool:
-        return self.settings.needs_definition
 
     async def define(self, timeout: Duration | None = None) -> bool:
         """Stores the definition without starting a worker. Returns False if it was unchanged."""
@@ -112,21 +105,18 @@ class Schedule(HidesInternals, JobControl):
         contains `slot`, or by default the current tick. Without `every`, `slot` must be the same in
         all processes, and a time with a fraction of a second is rejected.
         """
-        if self.needs_definition:
-            expected = "used with work() or as a decorator; run() and claim() cannot apply them"
+        if self.settings.needs_definition:
+            expected = "used with work() or @hf.job; run() and claim() cannot apply them"
             raise invalid("cron, overlap, retries and max_run", expected)
         number = await self._current_tick() if slot is None else self._number(slot)
+        params = {"job": self.job, "slot": number, **self.settings.for_claim}
+        limit = self._session.context.timeout_ms(timeout)
         try:
-            return await self._claim(number, timeout)
+            return await self._session.acquire("slot.claim", params, 0, limit, Run)
         except HoldfastError as error:
             if error.code in _NOT_OURS:
                 return None
             raise
-
-    async def _claim(self, slot: int, timeout: Duration | None = None) -> Run:
-        params = {"job": self.job, "slot": slot, **self.settings.for_claim}
-        limit = self._session.context.timeout_ms(timeout)
-        return await self._session.acquire("slot.claim", params, 0, limit, Run)
 
     async def run(self, work: Callable[[Run], Awaitable[T]], slot: Slot | None = None) -> T | None:
         """Claims a run and calls `work`. Returns None if the run cannot be claimed."""
@@ -137,30 +127,10 @@ class Schedule(HidesInternals, JobControl):
 
         return await observably(claim_and_perform())
 
-    def __call__(self, work: R) -> R:
-        """Decorates `work`, so that it is called for each run while the client is open."""
-        reject_generator("work", work)
-        context = self._context
-        if self.needs_definition:
-            self.settings.definition()  # Reports wrong options even if no event loop is running.
-            context.when_running(lambda: self.workers.start(self.worker(work, cancels=True)))
-            return work
-        self.regular()
+    if not TYPE_CHECKING:  # Type checkers must report that a schedule is not callable.
 
-        async def perform_one(claim: Run) -> None:
-            await perform_logged(claim, work, cancels=True)
-
-        def start() -> None:
-            stop = asyncio.Event()
-
-            async def close() -> None:
-                stop.set()
-
-            context.closing.add(close)
-            context.spawn(self.keep(perform_one, stop))
-
-        context.when_running(start)
-        return work
+        def __call__(self, work):
+            raise TypeError(NO_DECORATOR)
 
     async def _current_tick(self) -> int:
         if self.ticks is None:
@@ -180,55 +150,6 @@ class Schedule(HidesInternals, JobControl):
             # Such a time usually comes from the process's own clock.
             raise invalid("slot", _SCHEDULED_TIME)
         return number
-
-    def regular(self) -> Ticks:
-        if self.ticks is None:
-            raise invalid("cron or every", "given to run a job periodically")
-        return self.ticks
-
-    async def keep(self, perform_one: Callable[[Run], Awaitable[Any]], stop: asyncio.Event) -> None:
-        """Performs the run of each tick until `stop` is set.
-
-        If every process missed the start of the current tick, the run for that tick starts late. A
-        job that has never run before waits for the next tick instead. Until the run of the current
-        tick is finished, the process keeps claiming it, so that it takes over an abandoned run.
-        """
-        ticks = self.regular()
-        retries_failures = self.settings.for_claim["retry"]
-        finished = tried = attempts = 0
-        not_before = 0.0
-        while not stop.is_set():
-            now = time.time() * 1000
-            tick = ticks.at(now)
-            if tick != tried:
-                tried, attempts, not_before = tick, 0, 0.0
-            try:
-                if finished == 0:
-                    finished = -1 if await self._has_run() else tick
-                if tick > finished and clock() >= not_before:
-                    claim = await self._claim(tick)
-                    await perform_one(claim)
-                    if claim.outcome == "done" or (claim.outcome and not retries_failures):
-                        finished = tick
-                    not_before = clock() + min(2 ** min(attempts, 12), _MAX_BACKOFF)
-                    attempts += 1
-            except HoldfastError as error:
-                if self._session.context.is_closing:
-                    return
-                if error.code in ("SLOT_CLOSED", "SLOT_LATE"):
-                    finished = tick
-                elif error.code != "SLOT_TAKEN":
-                    log.warning("could not start a run of %s: %s", self.job, error)
-                not_before = clock() + min(self._session.ttl / 3000, _AGAIN)
-            pause = (ticks.after(now) - time.time() * 1000) / 1000
-            if tick > finished:
-                pause = min(pause, not_before - clock())
-            # Sleep in short steps, because the wall clock may be adjusted.
-            await wait_for(stop, min(max(pause, 0.001), 30))
-
-    async def _has_run(self) -> bool:
-        params = {"job": self.job, "limit": 1}
-        return bool((await self._session.context.request("slot.list", params))["runs"])
 
 
 class Job(Schedule):
@@ -329,25 +250,6 @@ async def perform(claim: Run, work: Callable[[Run], Awaitable[T]], *, cancels: b
         claim.abandon()  # The caller has no handle with which to end the claim.
         raise
     return result
-
-
-async def perform_logged(
-    claim: Run, work: Callable[[Run], Awaitable[Any]], *, cancels: bool
-) -> None:
-    """Like `perform`, but logs failures because no caller waits for the outcome."""
-    kind, error = await Attempt(claim, cancels=cancels).run(work)
-    if kind == "interrupted":
-        claim.abandon()
-    elif error is not None:
-        log.error("%r has failed", claim, exc_info=error)
-        if kind == "failed":
-            await _fail(claim, error)
-    elif kind == "done":
-        try:
-            await claim.done()
-        except HoldfastError as problem:
-            log.warning("%s: its outcome could not be recorded: %s", claim, problem)
-            claim.abandon()
 
 
 async def _fail(claim: Run, error: Exception) -> None:

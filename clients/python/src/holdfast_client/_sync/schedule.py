@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import signal
 import traceback
-from typing import Any, Callable, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Callable, TypeVar, cast
 
 from .._aio.client import Client as AioClient
 from .._aio.held import Run as AioRun
 from .._aio.job_run import JobRun as AioJobRun
 from .._aio.job_worker import JobWorker
+from .._aio.schedule import NO_DECORATOR, Slot, drain_of, perform, work_until
 from .._aio.schedule import Schedule as AioSchedule
-from .._aio.schedule import Slot, drain_of, perform, perform_logged, work_until
 from .._durations import Duration
 from .._job_settings import JobSettings
 from ..errors import Unavailable
@@ -123,49 +123,15 @@ class Schedule(JobControl):
             if self._client.is_open or not was_open:
                 raise
 
-    def __call__(self, work: F) -> F:
-        """Decorates `work`, so that it is called for each run in a separate thread.
+    if not TYPE_CHECKING:  # Type checkers must report that a schedule is not callable.
 
-        Raises if the cluster rejects the definition. If the cluster is unreachable, the job is
-        declared as soon as the cluster is back.
-        """
-        require_blocking("work", work)
-        is_script = getattr(work, "__module__", None) == "__main__"
-
-        async def start(hf: AioClient) -> None:
-            schedule = self._make(hf)
-            if schedule.needs_definition:
-                workers = self._client.workers = schedule.workers
-                await workers.declare_and_start(self._worker(schedule, work))
-            else:
-                schedule.regular()
-                hf.context.spawn(self._keep(hf, schedule, work))
-            if is_script:
-                self._client.unattended.add(schedule.job)
-
-        # The tasks belong to this process's event loop, so a forked child does not inherit them.
-        self._client.run(start)
-        return work
+        def __call__(self, work):
+            raise TypeError(NO_DECORATOR)
 
     def _worker(self, schedule: AioSchedule, work: Callable[[JobRun], Any]) -> JobWorker:
         return schedule.worker(
             lambda run: self._in_thread(run.job, work, JobRun(self._client, run)), cancels=False
         )
-
-    async def _keep(self, hf: AioClient, schedule: AioSchedule, work: Callable[[Run], Any]) -> None:
-        stop = asyncio.Event()
-
-        async def close() -> None:
-            stop.set()
-
-        async def in_thread(run: AioRun) -> None:
-            await self._in_thread(schedule.job, work, Run(self._client, run))
-
-        async def perform_one(claim: AioRun) -> None:
-            await perform_logged(claim, in_thread, cancels=False)
-
-        hf.context.closing.add(close)
-        await schedule.keep(perform_one, stop)
 
     async def _in_thread(self, job: str, work: Callable[[Any], Any], run: Run) -> None:
         self._client.unattended.discard(job)
