@@ -11,7 +11,7 @@ const HISTORY = ["docs/CHANGELOG.md", "docs/operating/older-upgrades.md"];
 /** Most readers need the introductions, whose words also occur on pages for special situations. */
 const WEIGHTS = [
   { pages: /^README|^docs\/(getting-started|concepts)\//, weight: 1.2 },
-  { pages: /migrating-|from-zookeeper|redlock|older-forms|reference\/etcd/, weight: 0.75 },
+  { pages: /migrating-|from-zookeeper|redlock|reference\/etcd/, weight: 0.75 },
 ];
 
 /**

@@ -15,7 +15,6 @@ const PROBLEMS = "Problems:";
 const KEYS = "Keys:";
 const QUEUES = "Work queues and sequences:";
 const ACCESS = "Access control:";
-const OLDER = "Older forms of cron and job:";
 export const CLUSTER = "Cluster:";
 export const OTHERS = "Other commands:";
 
@@ -55,6 +54,11 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     names: ["job"],
     group: JOBS,
     load: async () => [(await import("./job/command.js")).jobCommand],
+  },
+  {
+    names: ["once"],
+    group: JOBS,
+    load: async () => [(await import("./once/command.js")).onceCommand],
   },
   { names: ["why"], group: PROBLEMS, load: async () => [(await import("./diagnosis/why.js")).why] },
   {
@@ -142,11 +146,6 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     names: ["auth", "user", "role", "token"],
     group: ACCESS,
     load: async () => (await import("./access/commands.js")).accessCommands,
-  },
-  {
-    names: ["once"],
-    group: OLDER,
-    load: async () => [(await import("./once/command.js")).onceCommand],
   },
   {
     names: ["licenses", "licences"],

@@ -122,7 +122,7 @@ test.each([
   "flock /a docker exec app holdfast lock a -- two",
   "HF='holdfast lock --try'; $HF a -- flock /a two",
   "$HOLDFAST lock a -- flock /a two",
-  "holdfast once job --every 1m -- holdfast lock a -- flock /a two",
+  "holdfast once job --cron '* * * * *' -- holdfast lock a -- flock /a two",
 ])("%s holds its lock for flock's command", command => {
   expect(load([guarded("a", 1), command]).jobs).toHaveLength(2);
 });

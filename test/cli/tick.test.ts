@@ -1,7 +1,6 @@
 /** The tick of a given time, in UTC and with clock changes. */
 import { describe, expect, test } from "vitest";
-import { isSkippedByClocks, tickAt, zoneNamed } from "../../clients/typescript/core/lock/ticks.js";
-import { willBeMissed } from "../../src/cli/frame/output/ticks.js";
+import { tickAt, zoneNamed } from "../../clients/typescript/core/lock/ticks.js";
 
 const at = (text: string): number => Date.parse(text);
 const HOUR = 3_600_000;
@@ -64,27 +63,4 @@ describe("in a time zone", () => {
     expect(zoneNamed("local")).toBe(Intl.DateTimeFormat().resolvedOptions().timeZone);
     expect(zoneNamed("Mars/Olympus")).toBeNull();
   });
-});
-
-test("a daily run that UTC skips at the start of summer time is detected, and no other", () => {
-  const skipped = [];
-  for (let day = at("2026-01-01T00:30:00Z"); day < at("2027-01-01T00:00:00Z"); day += DAY) {
-    const isSummer = day > at("2026-03-29T01:00:00Z") && day < at("2026-10-25T01:00:00Z");
-    const now = isSummer ? day - HOUR : day;
-    if (isSkippedByClocks(now, DAY, "Europe/London")) skipped.push(new Date(now).toISOString());
-  }
-  expect(skipped).toEqual(["2026-03-29T23:30:00.000Z"]);
-  expect(isSkippedByClocks(at("2026-03-29T23:30:00Z"), 300_000, "Europe/London")).toBe(false);
-});
-
-test("a run that will be missed is announced two weeks before, and no other", () => {
-  const isWarned = (text: string, zone = "Europe/London", every = DAY): boolean =>
-    willBeMissed(at(text), every, zone);
-  expect(isWarned("2026-03-14T00:30:00Z")).toBe(false);
-  expect(isWarned("2026-03-20T00:30:00Z")).toBe(true);
-  // By then the clocks show the same time an hour earlier: in the same day of UTC.
-  expect(isWarned("2026-03-20T12:00:00Z")).toBe(false);
-  expect(isWarned("2026-06-20T00:30:00Z")).toBe(false);
-  expect(isWarned("2026-03-20T00:30:00Z", "Asia/Tokyo")).toBe(false);
-  expect(isWarned("2026-03-20T00:30:00Z", "Europe/London", 300_000)).toBe(false);
 });

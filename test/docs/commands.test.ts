@@ -21,6 +21,11 @@ const FOREIGN_FLAGS: ReadonlySet<string> = new Set([
   "--reuse-values", // Helm
 ]);
 
+/** Removed commands and flags, which only the changelog may mention for their upgrade steps. */
+const REMOVED: ReadonlySet<string> = new Set(["runs", "--every", "--why"]);
+const isUpgradeStep = (path: string, word: string): boolean =>
+  path === "docs/CHANGELOG.md" && REMOVED.has(word);
+
 /** Matches `holdfast` where a shell, systemd or `npx` would run it, up to the end of the line. */
 const INVOCATION =
   /(?<=(?:^|[$|;&(=]|--|\b(?:npx|uvx|exec|sudo|then|do|if|nohup)|\*|\b[A-Z_]+=\S+)\s*(?:[\w./-]*\/bin\/|\.\/)?)(?<!--[a-z-]+=)holdfast (?=(.*))/g;
@@ -73,7 +78,9 @@ describe("the commands in the pages", () => {
     });
     expect(shown.length).toBeGreaterThan(400);
     const wrong = shown.flatMap(({ path, words }) =>
-      unknownIn(words).map(word => `${path}: ${word} in "holdfast ${words.join(" ")}"`),
+      unknownIn(words)
+        .filter(word => !isUpgradeStep(path, word))
+        .map(word => `${path}: ${word} in "holdfast ${words.join(" ")}"`),
     );
     expect(wrong).toEqual([]);
   });
@@ -82,7 +89,7 @@ describe("the commands in the pages", () => {
     ["holdfast unlock a", "unlock"],
     ["$ npx holdfast --endpoints n1:2379 job lst", "lst"],
     ["ExecStart=/usr/local/bin/holdfast serve --datadir=/data", "--datadir"],
-    ["holdfast once a --every 1m -- holdfast lock a --nowait -- ls -l", "--nowait"],
+    ["holdfast once a --cron @daily -- holdfast lock a --nowait -- ls -l", "--nowait"],
     ["x=$(holdfast backup restore 'a -b' --overwrite) | jq -r .a", "--overwrite"],
   ])("would fail the test with the line %s", (line, word) => {
     expect(invocationsIn(line).flatMap(unknownIn)).toEqual([word]);
@@ -94,6 +101,7 @@ describe("the commands in the pages", () => {
       spansOf(text)
         .filter(span => span.startsWith("--"))
         .flatMap(span => span.match(/(?<!\S)--[a-z][a-z\d-]*[a-z\d](?![\w*-])/g) ?? [])
+        .filter(flag => !isUpgradeStep(path, flag))
         .map(flag => ({ path, flag })),
     );
     expect(flags.length).toBeGreaterThan(300);

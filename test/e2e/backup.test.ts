@@ -120,7 +120,7 @@ test("what was acknowledged before the backup is there, and every new token is g
   await cluster.ready();
   expect((await follower.status()).clusterId).not.toBe(clusterId);
   const endpoints = cluster.endpoints.join();
-  const nightly = ["once", "nightly", "--every", "1d", "--timeout", "1s", "--", "true"];
+  const nightly = ["once", "nightly", "--cron", "@daily", "--timeout", "1s", "--", "true"];
   const { code, err } = await holdfast(nightly, { endpoints });
   expect([code, err]).toEqual([0, expect.stringContaining("nightly: the cluster was restored")]);
   const client = connect(cluster.endpoints, PATIENT);

@@ -242,7 +242,7 @@ describe("waiting", () => {
       const endpoints = own.endpoints.join(",");
       const jobs = [
         ["lock", "late", "--wait", "30s"],
-        ["once", "late", "--every", "100000h"],
+        ["once", "late", "--cron", "0 0 29 2 *"],
       ].map(args => new Holdfast([...args, "--", "echo", "ran"], { endpoints }));
       for (const job of jobs)
         await job.said(/^holdfast: late: no node is responding .*still waiting$/m);

@@ -88,7 +88,7 @@ async function revokeLeasesOf(host: Holdfast): Promise<void> {
 test.each([
   ["lock", "TERM", []],
   ["elect", "HUP", []],
-  ["once", "INT", ["--every", "1d"]],
+  ["once", "INT", ["--cron", "0 0 29 2 *"]],
 ] as const)("%s forwards SIG%s only to CMD, and then stops the rest", async (verb, name, args) => {
   const host = mixed(verb, verb, ...args);
   const program = await programIn(() => host.out);

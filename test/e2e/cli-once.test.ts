@@ -1,9 +1,10 @@
 /**
- * `holdfast once`: one of many hosts runs CMD for a tick, and CMD's exit code decides the run's
- * outcome.
+ * `holdfast once`: one of many hosts runs CMD for a scheduled time, and CMD's exit code decides the
+ * run's outcome.
  */
 import { connect } from "holdfast-client";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { cronTimetable } from "../../src/cron/index.js";
 import { STATE_LIMITS } from "../../src/state/index.js";
 import { endAll, Holdfast, holdfast } from "./cli/holdfast.js";
 import { MuteNode } from "./cli/mute-node.js";
@@ -11,15 +12,15 @@ import { unusedEndpoint } from "./cli/unused-endpoint.js";
 import { Cluster } from "./harness/cluster.js";
 import { until } from "./harness/until.js";
 
-/** So long that no tick ends during this test. */
-const EVERY = "100000h";
-const EVERY_MS = 100_000 * 3_600_000;
-const SLOT = Math.floor(Date.now() / EVERY_MS) * EVERY_MS;
+/** So rare that no further run becomes due during this test. */
+const RARELY = "0 0 29 2 *";
+const SCHEDULE = ["--cron", RARELY, "--tz", "UTC"];
+const SLOT = cronTimetable(RARELY, "UTC").latest(Date.now()) ?? 0;
 
 let cluster: Cluster;
 const endpoint = (): string => cluster.endpoints[0] ?? "";
 const start = (job: string, ...args: string[]) =>
-  new Holdfast(["once", job, "--every", EVERY, ...args], { endpoints: endpoint() });
+  new Holdfast(["once", job, ...SCHEDULE, ...args], { endpoints: endpoint() });
 const run = (job: string, ...args: string[]) => start(job, ...args).ended;
 const shell = (script: string) => ["--", "sh", "-c", script];
 const inspect = async (job: string) => {
@@ -50,19 +51,7 @@ test("of ten hosts with the same line one runs CMD; the others end with 0 withou
   expect(all.map(({ err }) => err).join("")).toBe("");
   const late = await run("report", "--strict", "--", "echo", "never");
   expect(late).toMatchObject({ code: 120, out: "" });
-  expect(late.err).toMatch(/^holdfast: report: not run: .+@.+ ran it and finished .* ago$/m);
-});
-
-test("hosts say that another one's clock is far ahead, before its runs end all others", async () => {
-  const slot = SLOT + 2 * EVERY_MS;
-  const body = { job: "ahead", slot, ttlMs: 60_000, owner: "cron@web9" };
-  const answer = await cluster.nodes[0]?.post("/v1/slot/claim", body);
-  expect(answer?.status).toBe(200);
-  expect(await run("ahead", "--", "echo", "ran")).toMatchObject({ code: 0, out: "ran\n", err: "" });
-  const second = await run("ahead", "--", "echo", "never");
-  expect(second).toMatchObject({ code: 0, out: "" });
-  const tick = new Date(slot).toISOString().slice(0, 10);
-  expect(second.err).toContain(`cron@web9 has already run the future time ${tick}`);
+  expect(late.err).toMatch(/^holdfast: report: not run: .+@.+ claimed the run for \S+ \(done\)$/m);
 });
 
 test("while another host runs it: 0, with --strict 120 and the name of the other", async () => {
@@ -72,7 +61,7 @@ test("while another host runs it: 0, with --strict 120 and the name of the other
   expect(second).toMatchObject({ code: 0, out: "", err: "" });
   const third = await run("busy", "--strict", "--", "echo", "never");
   expect(third).toMatchObject({ code: 120, out: "" });
-  expect(third.err).toMatch(/busy: not run: cron@web1 has been running it for /);
+  expect(third.err).toMatch(/busy: not run: cron@web1 claimed the run for \S+ \(running\)/);
   const told = await run("busy", "--json", "--", "echo", "never");
   expect(told.code).toBe(0);
   expect(JSON.parse(told.err)).toMatchObject({ event: "not-acquired", name: "busy", slot: SLOT });
@@ -97,7 +86,7 @@ describe("the outcome of the run", () => {
     expect(await run("failed", "--", "echo", "never")).toMatchObject({ code: 0, out: "" });
   });
 
-  test("can be replaced by running it again with --retry, for the tick in the list", async () => {
+  test("can be replaced by running it again with --retry, for the time in the list", async () => {
     expect((await run("again", ...shell("exit 7"))).code).toBe(7);
     const { out } = await holdfast(["job", "show", "again", "--json"], { endpoints: endpoint() });
     const tick = new Date(JSON.parse(out).lastRuns[0].slot).toISOString();
@@ -105,7 +94,7 @@ describe("the outcome of the run", () => {
     expect(await run("again", ...retry)).toMatchObject({ code: 0, out: "ran\n" });
     const third = await run("again", ...retry);
     expect(third).toMatchObject({ code: 0, out: "" });
-    expect(third.err).toMatch(/^holdfast: again: not run: .+ ran it and finished /);
+    expect(third.err).toMatch(/^holdfast: again: not run: .+ claimed the run for \S+ \(done\)/);
   });
 
   test.each([
@@ -148,52 +137,46 @@ describe("the outcome of the run", () => {
   });
 });
 
-test("an interval that began too long ago is skipped, with a message", async () => {
-  const missed = await run("late", "--late", "30s", "--", "echo", "never");
+test("a run that was due too long ago is skipped, with a message", async () => {
+  const at = new Date(Date.now() - 3_600_000).toISOString();
+  const schedule = ["--cron", "* * * * *", "--at", at];
+  const late = (...args: string[]) =>
+    holdfast(["once", "late", ...schedule, "--late", ...args], { endpoints: endpoint() });
+  const missed = await late("30s", "--", "echo", "never");
   expect(missed).toMatchObject({ code: 0, out: "" });
-  expect(missed.err).toMatch(
-    /^holdfast: late: not run: it is too late: the interval began \d+ d \d+ h ago; .*midnight.*--cron/m,
+  expect(missed.err).toContain(
+    `holdfast: late: not run: it is too late to start the run for ${at.slice(0, 16)}:00Z`,
   );
-  expect((await run("late", "--late", "30s", "--strict", "--", "echo", "never")).code).toBe(120);
-  expect(await run("late", "--late", "200000h", "--", "echo", "ran")).toMatchObject({
-    code: 0,
-    out: "ran\n",
-  });
+  expect((await late("30s", "--strict", "--", "echo", "never")).code).toBe(120);
+  expect(await late("2h", "--", "echo", "ran")).toMatchObject({ code: 0, out: "ran\n" });
 });
 
-test("an interval may be a fraction of a second", async () => {
-  const args = ["once", "fraction", "--every", "500ms", "--at", "2026-03-01T00:00:00.700Z"];
-  const print = shell("echo $HOLDFAST_SCHEDULED_AT");
-  const ended = await holdfast([...args, ...print], { endpoints: endpoint() });
-  expect(ended).toMatchObject({ code: 0, out: "2026-03-01T00:00:00.500Z\n", err: "" });
-});
-
-test("a day without a run in UTC is reported before and on that day, and has one with --tz", async () => {
-  // cron at 00:30 in London: summer time begins in between.
-  const days = ["2026-03-29T00:30:00Z", "2026-03-29T23:30:00Z"].map(Date.parse);
-  const daily = (job: string, now: number, ...args: string[]) =>
-    holdfast(["once", job, "--every", "1d", ...args, "--", "echo", "ran"], {
+test("a daily job runs on both sides of the start of summer time, within one day of UTC", async () => {
+  // cron starts the job at 00:30 in London.
+  for (const time of ["2026-03-29T00:30:00Z", "2026-03-29T23:30:00Z"]) {
+    const print = shell("echo $HOLDFAST_SCHEDULED_AT");
+    const ended = await holdfast(["once", "daily", "--cron", "30 0 * * *", ...print], {
       endpoints: endpoint(),
       environment: {
-        NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${now}`,
+        NODE_OPTIONS: `--import=data:text/javascript,Date.now=()=>${Date.parse(time)}`,
         TZ: "Europe/London",
       },
     });
-  const [first = 0, second = 0] = days;
-  expect(await daily("utc", first)).toMatchObject({
-    code: 0,
-    out: "ran\n",
-    err: expect.stringMatching(/^holdfast: utc: a run will be missed .* add --tz Europe\/London$/m),
-  });
-  expect(await daily("utc", first)).toMatchObject({ code: 0, out: "", err: "" });
-  expect(await daily("utc", second)).toMatchObject({
-    code: 0,
-    out: "",
-    err: expect.stringMatching(/^holdfast: utc: not run: .*; use --tz Europe\/London$/m),
-  });
-  for (const day of days)
-    expect(await daily("local", day, "--tz", "local")).toMatchObject({ code: 0, out: "ran\n" });
+    expect(ended).toMatchObject({ code: 0, out: `${time}\n`, err: "" });
+  }
 });
+
+test.each([[["--every", "1d"]], [["--every=1d", ...SCHEDULE]]])(
+  "%j fails without running CMD, and the error names --cron",
+  async options => {
+    const args = ["once", "every", ...options, "--", "echo", "never"];
+    expect(await holdfast(args, { endpoints: endpoint() })).toMatchObject({
+      code: 125,
+      out: "",
+      err: expect.stringContaining("unknown option '--every': use --cron"),
+    });
+  },
+);
 
 test("the runs of a job are listed with their outcome, and who shows the last one", async () => {
   const owner = ["--owner", "cron@web1"];
@@ -230,7 +213,7 @@ test("holdfast runs fails, and names the commands that list runs", async () => {
   });
 });
 
-test("a forgotten run is reported as over, not as late", async () => {
+test("a forgotten run is not repeated, and is reported", async () => {
   // The outcomes of this many later runs are remembered, so that of this one is forgotten.
   const later = Array.from({ length: STATE_LIMITS.slotsPerJob + 1 }, (_, at) => SLOT + at + 1);
   const client = connect(endpoint(), { timeoutMs: 60_000 });
@@ -240,10 +223,11 @@ test("a forgotten run is reported as over, not as late", async () => {
   };
   await Promise.all(later.map(finish));
   await client.close();
-  const over = await run("forgotten", "--late", "200000h", "--", "echo", "never");
+  const over = await run("forgotten", "--", "echo", "never");
   expect(over).toMatchObject({
     code: 0,
-    err: "holdfast: forgotten: not run: the run has already finished\n",
+    out: "",
+    err: expect.stringMatching(/^holdfast: forgotten: not run: it is too late to start the run /),
   });
 });
 
@@ -251,7 +235,7 @@ test("an outcome that cannot be recorded keeps CMD's exit code, and is reported"
   const own = await Cluster.start(1);
   try {
     const script = `kill -9 ${own.nodes[0]?.pid}; exit 6`;
-    const args = ["once", "x", "--every", EVERY, "--timeout", "3s", "--", "sh", "-c", script];
+    const args = ["once", "x", ...SCHEDULE, "--timeout", "3s", "--", "sh", "-c", script];
     const { code, err } = await holdfast(args, { endpoints: own.endpoints[0] ?? "" });
     expect(code).toBe(6);
     expect(err).toMatch(/^holdfast: x: recording the outcome of the run failed \(.*abandoned$/m);
@@ -265,12 +249,12 @@ test("a cluster that is away when CMD ends has its outcome later, and the run is
   try {
     const [node] = own.nodes;
     const endpoints = own.endpoints[0] ?? "";
-    const args = ["once", "x", "--every", EVERY, "--", "sh", "-c", `kill -9 ${node?.pid}`];
+    const args = ["once", "x", ...SCHEDULE, "--", "sh", "-c", `kill -9 ${node?.pid}`];
     const first = new Holdfast(args, { endpoints });
     await first.said(/no node is responding .*; still waiting/);
     node?.start();
     expect(await first.ended).toMatchObject({ code: 0, err: expect.not.stringMatching(/failed/) });
-    const again = await holdfast([...args.slice(0, 4), "--", "echo", "again"], { endpoints });
+    const again = await holdfast([...args.slice(0, -4), "--", "echo", "again"], { endpoints });
     expect(again).toMatchObject({ code: 0, out: "" });
     const runs = await holdfast(["job", "show", "x"], { endpoints });
     expect(runs.out).toMatch(/ done /);
@@ -281,7 +265,7 @@ test("a cluster that is away when CMD ends has its outcome later, and the run is
 
 test("without a cluster CMD is not started: 123 unreachable, 122 outcome unknown", async () => {
   const within = (limit: string) => [
-    ...["once", "x", "--every", EVERY, "--timeout", limit],
+    ...["once", "x", ...SCHEDULE, "--timeout", limit],
     ...["--", "echo", "never"],
   ];
   const unreachable = await holdfast(within("800ms"), { endpoints: await unusedEndpoint() });
@@ -299,11 +283,11 @@ test("without a cluster CMD is not started: 123 unreachable, 122 outcome unknown
 test("its own failures are 125, with a hint", async () => {
   const wrong = [
     ["x", "--", "true"],
-    ["x", "--every", "5m"],
-    ["x", "--every", "0", "--", "true"],
-    ["x", "--every", "often", "--", "true"],
-    ["x", "--every", "5m", "--on-abandon", "weep", "--", "true"],
-    ["x", "y", "--every", "5m", "--", "true"],
+    ["x", ...SCHEDULE],
+    ["x", "--cron", "", "--", "true"],
+    ["x", "--cron", "often", "--", "true"],
+    ["x", ...SCHEDULE, "--on-abandon", "weep", "--", "true"],
+    ["x", "y", ...SCHEDULE, "--", "true"],
   ];
   const ends = await Promise.all(
     wrong.map(args => holdfast(["once", ...args], { endpoints: endpoint() })),

@@ -145,7 +145,7 @@ describe("who", () => {
   });
 
   test("shows the claimed runs of a job, by their ticks", async () => {
-    const once = (...more: string[]) => start("once", "who/job", "--every", "24h", ...more);
+    const once = (...more: string[]) => start("once", "who/job", "--cron", "0 0 29 2 *", ...more);
     const run1 = once(
       "--owner",
       "cron@web1",

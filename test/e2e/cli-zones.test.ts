@@ -79,8 +79,8 @@ test("every command that runs a job sets its date, whatever it has inherited", a
   expect(
     await Promise.all([
       once("b", "--cron", "0 19 L * *", ...newYork),
-      once("c", "--every", "1h", ...newYork),
-      once("d", "--every", "1h"),
+      once("c", "--cron", "@hourly", ...newYork),
+      once("d", "--cron", "@hourly", "--tz", "UTC"),
     ]),
   ).toEqual(
     ["2024-12-31", "2024-12-31", "2025-01-01"].map(day => `2025-01-01T00:00:00Z ${day}.\n`),

@@ -21,7 +21,7 @@ export type * from "./hook/hook-types.js";
 export type * from "./job/job-types.js";
 export type * from "./kv/kv-types.js";
 export type * from "./lock/lock-types.js";
-export { isSkippedByClocks, tickAt, tickOfCall, zoneNamed } from "./lock/ticks.js";
+export { zoneNamed } from "./lock/ticks.js";
 export { partitionOf } from "./partition/partition-of.js";
 export type * from "./partition/partition-types.js";
 export type { Cancel, Platform, Wire, WireEvents } from "./platform.js";

@@ -62,6 +62,13 @@ const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = n
     ],
   ],
   ["holdfast", ["unknown command 'runs'", "use holdfast job list or holdfast job show JOB"]],
+  [
+    "once",
+    [
+      "unknown option '--every'",
+      "use --cron with the expression of the crontab line, and change all hosts between two runs",
+    ],
+  ],
   ["pause", ["unknown option '--why'", "use --reason"]],
   ["seq", ["too many arguments", "seq has no subcommands; see holdfast sequence --help"]],
 ]);

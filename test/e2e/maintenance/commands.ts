@@ -51,7 +51,7 @@ export class Commands {
     this.each = {
       lock: start("lock", "inner", TTL, ...HOLD),
       elect: start("elect", "held/leader", TTL, ...HOLD),
-      once: start("once", `held/once-${revision}`, "--every=1d", TTL, ...HOLD),
+      once: start("once", `held/once-${revision}`, "--cron=0 0 29 2 *", TTL, ...HOLD),
       partitions: start("partitions", "work", "held/set", "--count=1", "--settle=1s", TTL, ...HOLD),
       job: start("job", "work", "tick", "--every=1s", TTL, ...shell("echo ran")),
       cron: start("cron", crontab, "--name=alarm/crontab", TTL),

@@ -64,7 +64,7 @@ export interface ScheduleOptions {
   /** For `claim` and `run`: obeys the pause and the `overlap` of the job's stored definition. */
   readonly asJob?: boolean;
   /**
-   * Allows a slot with a fraction of a second, for `holdfast once`, which computes its own ticks.
+   * Allows a slot with a fraction of a second, so that the simulator can claim many runs quickly.
    * @internal
    */
   readonly isSlotShared?: boolean;

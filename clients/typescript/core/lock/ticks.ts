@@ -57,11 +57,7 @@ function offsetMs(zone: string, ms: number): number {
 
 const floor = (ms: number, everyMs: number): number => Math.floor(ms / everyMs) * everyMs;
 
-/**
- * The start of the tick that contains `nowMs`.
- *
- * @internal
- */
+/** The start of the tick that contains `nowMs`. */
 export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
   const localMs = floor(nowMs + offsetMs(zone, nowMs), everyMs);
   // The local time `localMs` occurred once, twice (if the clocks were set back) or never (if they
@@ -80,22 +76,7 @@ export function tickAt(nowMs: number, everyMs: number, zone = UTC): number {
  * Returns the tick for a call that is made at `nowMs` without an explicit time. Timers fire
  * slightly early and clocks differ, so a call within 1 % of `everyMs` (1 s at most) before a tick
  * counts for that tick. The result is then later than `nowMs`, and the caller must wait for it.
- *
- * @internal
  */
 export function tickOfCall(nowMs: number, everyMs: number, zone = UTC): number {
   return tickAt(nowMs + Math.min(everyMs / 100, SECOND_MS), everyMs, zone);
-}
-
-/**
- * Returns whether `nowMs` falls into an earlier UTC tick only because the clocks of `zone` were set
- * forward. With the previous UTC offset, the current local time would be in the next tick. This
- * shift affects a daily cron job that is scheduled in the first hour of the UTC day.
- *
- * @internal
- */
-export function isSkippedByClocks(nowMs: number, everyMs: number, zone: string): boolean {
-  const tick = tickAt(nowMs, everyMs);
-  const forwardMs = offsetMs(zone, nowMs) - offsetMs(zone, tick);
-  return forwardMs > 0 && everyMs > forwardMs && tickAt(nowMs + forwardMs, everyMs) !== tick;
 }
