@@ -14,6 +14,7 @@ const STEP_MS = 20;
 const AHEAD_MS = 3_000;
 const EXPECTED: readonly ErrorCode[] = [
   "SLOT_CLOSED",
+  "SLOT_TAKEN",
   "NO_SUCH_GRANT",
   "NO_SUCH_JOB",
   "NO_RUN_DUE",
@@ -40,10 +41,11 @@ export const frequentRuns: Workload = async (me, work) => {
 
 async function run(me: SimClient, work: Work, job: string, slot: number): Promise<void> {
   const onAbandon = job === PLAIN ? "reclaim" : "close";
-  const schedule = me.client.schedule(job, { onAbandon, isSlotShared: true });
-  const claim = await schedule.claim(Math.max(0, slot));
-  if (claim === null) return;
-  await (me.random.below(4) === 0 ? claim.release() : claim.done());
+  // The library's `claim` rejects times with a fraction of a second.
+  const claim = { job, slot: Math.max(0, slot), onAbandon, ttlMs: 1_000 } as const;
+  const { key } = await me.client.call("slot.claim", claim);
+  if (me.random.below(4) === 0) await me.client.call("lock.release", { key });
+  else await me.client.call("slot.finish", { key, outcome: "done" });
   work.count("frequent run");
 }
 

@@ -63,11 +63,6 @@ export interface ScheduleOptions {
   readonly retry?: boolean;
   /** For `claim` and `run`: obeys the pause and the `overlap` of the job's stored definition. */
   readonly asJob?: boolean;
-  /**
-   * Allows a slot with a fraction of a second, so that the simulator can claim many runs quickly.
-   * @internal
-   */
-  readonly isSlotShared?: boolean;
 }
 
 export interface JobWorkOptions {

@@ -128,11 +128,10 @@ export class ScheduleImpl extends JobControl implements Schedule {
 
   #slotOf(slot: Slot): number {
     const at = timeOf("slot", slot);
-    const { ticks, isSlotShared } = this.settings;
+    const { ticks } = this.settings;
     if (ticks !== null) return tickAt(at, ticks.everyMs, ticks.zone);
     // A time with a fraction usually comes from the process's own clock.
-    if (at >= EARLIEST_SLOT_TIME_MS && at % SECOND_MS !== 0 && !isSlotShared)
-      throw invalid("slot", SCHEDULED_TIME);
+    if (at >= EARLIEST_SLOT_TIME_MS && at % SECOND_MS !== 0) throw invalid("slot", SCHEDULED_TIME);
     return at;
   }
 }

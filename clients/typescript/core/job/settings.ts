@@ -25,7 +25,6 @@ const OPTIONS = new Set([
   "late",
   "retry",
   "asJob",
-  "isSlotShared",
   ...DEFINITION_OPTIONS,
 ]);
 const MIN_EVERY_MS = 1000;
@@ -33,7 +32,6 @@ const MIN_EVERY_MS = 1000;
 export class ScheduleSettings {
   /** The tick length and time zone, or null without `every`. */
   readonly ticks: { readonly everyMs: number; readonly zone: string } | null;
-  readonly isSlotShared: boolean;
   readonly #options: ScheduleOptions;
   readonly #lateMs: number | undefined;
   readonly #maxRunMs: number | undefined;
@@ -50,7 +48,6 @@ export class ScheduleSettings {
       throw invalid("private", "true or false");
     this.#options = options;
     this.ticks = every === undefined ? null : ticksOf(every, tz);
-    this.isSlotShared = options.isSlotShared === true;
     this.#lateMs = late === undefined ? undefined : durationOf("late", late);
     this.#maxRunMs = maxRun === undefined ? undefined : durationOf("maxRun", maxRun);
   }
