@@ -97,6 +97,23 @@ describe("the outcome of the run", () => {
     expect(third.err).toMatch(/^holdfast: again: not run: .+ claimed the run for \S+ \(done\)/);
   });
 
+  test("is not mistaken for an earlier time by --retry after the schedule has changed", async () => {
+    const once = (cron: string, ...args: string[]) =>
+      holdfast(["once", "moved", "--cron", cron, "--tz", "UTC", ...args], {
+        endpoints: endpoint(),
+      });
+    expect((await once("0 0 * * *", ...shell("exit 7"))).code).toBe(7);
+    const { out } = await holdfast(["job", "show", "moved", "--json"], { endpoints: endpoint() });
+    const at = new Date(JSON.parse(out).lastRuns.at(-1).slot).toISOString();
+    const retry = ["--at", at, "--retry", "--", "echo", "ran"];
+    expect(await once("0 3 * * *", ...retry)).toMatchObject({
+      code: 125,
+      out: "",
+      err: expect.stringContaining("belongs to another schedule"),
+    });
+    expect(await once("0 0 * * *", ...retry)).toMatchObject({ code: 0, out: "ran\n" });
+  });
+
   test.each([
     ["killed", ["--", "sh", "-c", "kill -9 $$"], 137],
     ["not found", ["--", "no-such-command"], 127],

@@ -61,12 +61,18 @@ const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = n
       "backups are your own files; to inspect a backup, run holdfast backup show FILE",
     ],
   ],
-  ["holdfast", ["unknown command 'runs'", "use holdfast job list or holdfast job show JOB"]],
+  [
+    "holdfast",
+    [
+      "unknown command 'runs'",
+      "use holdfast job list, holdfast job show JOB or holdfast job forget JOB",
+    ],
+  ],
   [
     "once",
     [
       "unknown option '--every'",
-      "use --cron with the expression of the crontab line, and change all hosts between two runs",
+      "use --cron with one time for each run that you want and the same expression on all hosts, and change all hosts between two runs",
     ],
   ],
   ["pause", ["unknown option '--why'", "use --reason"]],

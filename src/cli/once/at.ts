@@ -3,6 +3,7 @@
  * zone, and a date as midnight in UTC. That meaning is released, so a difference causes a warning.
  */
 import { InvalidArgumentError } from "commander";
+import type { Client } from "holdfast-client";
 import { argumentFor, isDate, spanOf, writtenTime } from "../job/times.js";
 
 /** Returns the text unchanged if it is a time. */
@@ -29,5 +30,27 @@ export function whyAtMisleads(text: string | undefined, slot: number, zone: stri
   return (
     `--at "${text}" has no offset, and selects the run of ${argumentFor(slot, zone)}; ` +
     "for another run, write its scheduled time in that form"
+  );
+}
+
+/**
+ * Returns an error if `atMs` names a run of an earlier schedule. Rounding that time down to `slot`
+ * would repeat other work, and leave the named run failed.
+ */
+export async function whyAtIsOffSchedule(
+  client: Client,
+  job: string,
+  atMs: number,
+  { slot, tz }: { readonly slot: number; readonly tz: string },
+): Promise<string> {
+  if (atMs === slot) return "";
+  // A role may permit running a job but not inspecting it.
+  const found = await client
+    .call("job.runs", { job, before: atMs + 1, limit: 1 })
+    .catch(() => null);
+  if (found?.runs[0]?.slot !== atMs) return "";
+  return (
+    `the run of ${argumentFor(atMs, tz)} belongs to another schedule; to retry it, pass ` +
+    "a --cron and a --tz that include its time, or run the command without holdfast"
   );
 }

@@ -21,7 +21,7 @@ import {
   runWhileHeld,
   type Take,
 } from "../lock/hold.js";
-import { moment, whyAtMisleads } from "./at.js";
+import { moment, whyAtIsOffSchedule, whyAtMisleads } from "./at.js";
 import { type CronStart, cronStart, declareExternal, whyNotStarted } from "./external.js";
 import { recorded } from "./record.js";
 
@@ -144,6 +144,12 @@ function takeCronTime(
   const { slot } = start;
   return async acquisition => {
     const { client, announce, json } = acquisition;
+    const { at, retry } = options;
+    const problem = retry && at !== undefined && (await whyAtIsOffSchedule(client, job, at, start));
+    if (problem) {
+      announce("not-acquired", `not run: ${problem}`, { slot });
+      return HELD_EXIT.ownFailure;
+    }
     const warnings = [
       whyAtMisleads(options.atText, slot, start.tz),
       // The system's cron mails any output, so only a person at a terminal gets these.
