@@ -83,6 +83,19 @@ describe("in a terminal", () => {
     expect(text).toBe("NAME  HOW\na     broken by operations\n      (deploy)");
   });
 
+  test("the marks of other scripts have no width", () => {
+    const [thai, decomposed] = ["ที่นี่", "が".normalize("NFD")];
+    expect(
+      table(
+        ["K", "N"],
+        [
+          [thai, "1"],
+          [decomposed, "2"],
+        ],
+      ),
+    ).toBe(`K   N\n${thai}  1\n${decomposed}  2`);
+  });
+
   test("wide characters count as two columns when a cell is cut or wrapped", () => {
     const shown = (cell: string, isWhole: boolean) =>
       table(["V"], [[cell]], { columns: 9, isWhole })

@@ -101,8 +101,8 @@ const BREAK = /[ ,/@-](?!.*[ ,/@-])/;
 
 /** Splits `text` into lines of at most `width` columns. */
 function pieces(text: string, width: number): string[] {
-  if (widthOf(text) <= width) return [text];
   const end = startWithin(text, width).length;
+  if (end === text.length) return [text];
   // A space at the end of a line is trimmed, so it does not count towards the width.
   const fits = text[end] === " " ? end + 1 : end;
   const behind = text.slice(0, fits).search(BREAK) + 1;

@@ -20,10 +20,12 @@ export const columnsOf = ({ isTTY, columns }: Output): number =>
   isTTY ? columns || UNKNOWN_COLUMNS : Number.POSITIVE_INFINITY;
 
 const ASCII = /^[ -~]*$/;
+/** `string-width` knows only the Latin marks. U+FE0F stays, because it makes an emoji wide. */
+const NO_WIDTH = /(?!\ufe0f)[\p{Mn}\p{Me}\u200b]/gu;
 
 /** Returns the number of columns that `text` occupies. Most text is ASCII and needs no lookup. */
 export const widthOf = (text: string): number =>
-  ASCII.test(text) ? text.length : stringWidth(text);
+  ASCII.test(text) ? text.length : stringWidth(text.replace(NO_WIDTH, ""));
 
 /** Returns the longest start of `text` that fits into `columns`, without splitting a code point. */
 export function startWithin(text: string, columns: number): string {
