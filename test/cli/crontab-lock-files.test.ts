@@ -118,6 +118,7 @@ test.each([
   "holdfast lock a -- sh -c 'cd /srv && flock /a two'",
   "flock /a -c 'cd /srv && holdfast lock a -- two'",
   "(flock 9; holdfast lock a -- two) 9>/a",
+  "flock /a -c 'holdfast lock a -- two | logger || true'",
   "exec 9>/a; flock -n 9 || exit 0; A=1; exec holdfast lock a -- two",
   "flock /a docker exec app holdfast lock a -- two",
   "HF='holdfast lock --try'; $HF a -- flock /a two",
@@ -135,6 +136,7 @@ test.each([
   "(flock 9; exec two; holdfast lock a -- true) 9>/a",
   "holdfast lock a-$(hostname) -- flock /a two",
   "holdfast lock a-$HOSTNAME -- flock /a two",
+  "holdfast lock a-$(cat /etc/hostname) -- flock /a two",
   "holdfast elect a -- flock /a two",
   "other lock a -- flock /a two",
 ])("%s does not hold its lock for flock's command", command => {

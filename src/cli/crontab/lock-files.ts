@@ -22,9 +22,9 @@ const MODE_OPTION = /^(?:-[a-zA-Z]*([sxeu])|--(?=(?:shared|exclusive|unlock)$)(.
 /** Such a path or lock name is different for each job or each run. */
 const OWN_NAME = /\$\$|\$\{?(?:HOLDFAST_|RANDOM)|mktemp/;
 /** A lock with such a name excludes nothing on another host. */
-const HOST_NAME = /\$\{?HOST(?:NAME)?\b|(?:\$\(|`)\s*(?:hostname|uname)/;
-/** These commands only prepare a script's work, or give it up. */
-const NO_WORK = /^(?:cd|echo|exit|export|flock|set|source|umask|\.|[{}]|)$/;
+const HOST_NAME = /\$\{?HOST(?:NAME)?\b|(?:\$\(|`).*(?:hostname|uname)/;
+/** These commands only prepare a script's work, report it or give it up. */
+const NO_WORK = /^(?:cd|echo|exit|export|flock|logger|set|source|true|umask|[.:{}]|)$/;
 
 interface LockFile {
   readonly path: string;
