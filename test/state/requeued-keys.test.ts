@@ -115,16 +115,23 @@ describe.each([
       expect(running.push("-3", UNIQUE)).toMatchObject(DUPLICATE);
     });
 
-    it("makes a replacement fail until it has finished, also within one batch", () => {
-      const rejected = { code: "INVALID_PARAMETER", details: { parameter: "dedupeMode" } };
-      const q = kill(new Queue(reloads), "-1/g");
-      const items = [UNIQUE, REPLACE].map(options => ({ ...options, value: "", group: "g" }));
-      expect(q.run({ kind: "queue.push", name, items })).toMatchObject(rejected);
-      q.push("-2/g", UNIQUE);
+    it("makes a replacement fail from its requeue until it has finished", () => {
+      const q = blocked();
       requeue(q);
-      expect(q.push("-3", REPLACE)).toMatchObject(rejected);
+      expect(q.push("-3", REPLACE)).toMatchObject({ details: { parameter: "dedupeMode" } });
       q.ack(q.claim());
       expect([q.push("-3", REPLACE), q.values()]).toMatchObject([{ duplicates: [] }, "-3"]);
+    });
+
+    it("is superseded by a replacement while it is dead, also within one batch", () => {
+      const q = kill(new Queue(reloads), "-1/g");
+      const items = [
+        { ...UNIQUE, value: "-2", group: "g" },
+        { ...REPLACE, value: "-3" },
+      ];
+      q.run({ kind: "queue.push", name, items });
+      q.ack(q.claim());
+      expect([requeue(q), q.values()]).toMatchObject([{ count: 0, skipped: 1 }, "-1"]);
     });
 
     it("loses its key if it dies again without blocking", () => {
@@ -177,11 +184,32 @@ describe.each([
       expect(requeue(q)).toMatchObject({ count: 0, skipped: 1 });
     });
 
-    it("is skipped while a finished item's key remains", () => {
+    it("reclaims a finished item's key, which keeps its minimum time", () => {
       const q = finalized(UNIQUE);
       q.push("-4", { ...REPLACE, dedupeMs: 1_000 });
       q.ack(q.claim());
-      expect(requeue(q)).toMatchObject({ count: 0, skipped: 2 });
+      expect([requeue(q), q.claim()]).toMatchObject([{ count: 1, skipped: 1 }, "-1"]);
+      q.ack("-1");
+      expect(q.push("-5", { dedupeKey })).toMatchObject(DUPLICATE);
+      q.pass(1_000);
+      expect(q.state.workQueues.dedupeBytes).toBe(0);
+    });
+
+    it("frees its reclaimed key if it dies again", () => {
+      const q = finalized(UNIQUE);
+      requeue(q);
+      q.nack(q.claim(), "dead");
+      expect([requeue(q, "-2"), q.claim()]).toMatchObject([{ count: 1 }, "-2"]);
+    });
+
+    it("is superseded if it blocks, and a replacement follows finalizing", () => {
+      const q = new Queue(reloads, {}, SINCE.requeueChecksKeys - 1);
+      q.configure({ blockOnDead: true });
+      kill(q, "-1/g", REPLACE).push("-2/g", REPLACE);
+      q.format = ENTRY_FORMAT;
+      q.push("-3", REPLACE);
+      q.ack(q.claim());
+      expect(requeue(q)).toMatchObject({ count: 0, skipped: 1 });
     });
 
     it.each(["waiting", "running", "retried", "dead"] as const)(

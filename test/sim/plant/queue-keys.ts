@@ -120,7 +120,7 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replacement ignores the key's earlier item",
     file: `${STATE}/push-conflicts.js`,
-    find: "earlierItemOf(state, queue, key) === undefined",
+    find: "earlierItemOf(state, queue, key)?.dead !== false",
     replace: "true",
     withinSeeds: 40,
     why: "an older value runs beside or after the replacement",
@@ -130,7 +130,7 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: an item from an earlier format is requeued without its key",
     file: `${STATE}/lost-keys.js`,
-    find: "id <= state.workQueues.lastUnmarkedId",
+    find: "id <= workQueues.lastUnmarkedId",
     replace: "false",
     withinSeeds: 10,
     why: "one key has two claims",
@@ -140,7 +140,7 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: finalizing marks no item that has lost its key",
     file: `${STATE}/lost-keys.js`,
-    find: "lost.push(item);",
+    find: "lost.push([item, settled]);",
     replace: ";",
     withinSeeds: 30,
     why: "a second requeue runs an older value",

@@ -74,10 +74,11 @@ export class Keys {
   }
 
   /** Returns the id of the item that makes this push a duplicate, if there is such an item. */
-  originalOf({ dedupeKey = "", dedupeMode }: PushedItem): number | undefined {
+  originalOf(pushed: PushedItem): number | undefined {
+    const { dedupeKey = "", dedupeMode } = pushed;
     const key = this.#keys.get(dedupeKey);
     if (key === undefined || dedupeMode === "replace") return undefined;
-    if (key.isReclaimed && dedupeMode === undefined) return undefined;
+    if (this.#isIgnoredBy(pushed)) return undefined;
     return key.untilMs === null && key.item.state === "dead" ? undefined : key.item.id;
   }
 
@@ -118,7 +119,7 @@ export class Keys {
       this.#fail(`a push was wrongly dropped as a duplicate of item ${duplicateOf}`);
 
     const key = this.#keys.get(pushed.dedupeKey ?? "");
-    if (key?.isReclaimed && pushed.dedupeMode === undefined) return;
+    if (this.#isIgnoredBy(pushed)) return;
     const holder = this.holderOf(pushed.dedupeKey);
     const replaces = holder !== undefined && pushed.dedupeMode === "replace";
     const label = pushed.labels?.[LABEL] ?? SHARED;
@@ -127,7 +128,7 @@ export class Keys {
       replaces || isDropped || (holder ? this.#backlog.hasSafeRules : key?.remembersTenant);
     if (hasTenants && isChecked && key?.item.label !== label)
       this.#fail(`a push met the key of item ${key?.item.id} of another tenant`);
-    if (replaces && this.#earlierOf(pushed.dedupeKey))
+    if (replaces && (this.#earlierOf(pushed.dedupeKey)?.state ?? "dead") !== "dead")
       this.#fail(`a replacement has left an older value of the key ${pushed.dedupeKey}`);
     if (replaces)
       sometimes(holder.state === "claimed" ? "a running item lost its key" : "a key was replaced");
@@ -156,13 +157,14 @@ export class Keys {
     if (!this.#backlog.hasSafeRules || item.key === "") return true;
     if (this.#dispossessed.has(item)) return false;
     const key = this.#keys.get(item.key);
-    if (key === undefined && !item.isMarked) {
+    if (key === undefined || !this.#hasMode(key)) {
+      if (item.isMarked || this.holderOf(item.key) !== undefined) return true;
       sometimes("an item from an earlier format reclaimed its key");
-      this.#set(item, { untilFinished: true, untilMs: null, isReclaimed: true });
+      this.#set(item, { untilFinished: true, untilMs: key?.untilMs ?? null, isReclaimed: true });
       this.regained.push(item.key);
+      return true;
     }
-    if (key === undefined || key.item === item) return true;
-    if (!this.#hasMode(key)) return item.isMarked || this.holderOf(item.key) !== undefined;
+    if (key.item === item) return true;
     if (key.supersedes || !this.#isAhead(item)) return false;
     sometimes("a blocking item was requeued ahead of its key's next item");
     key.earlier = item;
@@ -173,20 +175,28 @@ export class Keys {
   failed(item: Known): void {
     const key = this.#keys.get(item.key);
     if (item.state !== "dead" || key === undefined || !this.#backlog.hasSafeRules) return;
-    const isOvertaken =
-      !item.isMarked && this.#hasMode(key) && !key.isReclaimed && key.item.id > item.id;
-    const hasLost =
-      key.earlier === item
-        ? !item.hasPlace
-        : isOvertaken && (key.supersedes || !this.#isAhead(item));
-    if (hasLost) this.#dispossessed.add(item);
+    if (key.isReclaimed) {
+      if (key.item === item && key.untilMs === null) this.#keys.delete(item.key);
+    } else if (key.earlier === item) {
+      if (!item.hasPlace) this.#dispossessed.add(item);
+    } else if (!item.isMarked && this.#hasMode(key) && key.item.id > item.id) {
+      if (key.supersedes || !this.#isAhead(item)) this.#dispossessed.add(item);
+      else key.earlier = item;
+    }
+  }
+
+  /** A push without a mode ignores a reclaimed key. */
+  #isIgnoredBy({ dedupeKey = "", dedupeMode }: PushedItem): boolean {
+    const key = this.#keys.get(dedupeKey);
+    return key?.isReclaimed === true && key.untilMs === null && dedupeMode === undefined;
   }
 
   take(item: Known, pushed: PushedItem): void {
     if (item.key === "") return;
-    const isIgnored = this.#keys.get(item.key)?.isReclaimed && pushed.dedupeMode === undefined;
-    const holder = isIgnored ? undefined : this.holderOf(item.key);
+    const holder = this.#isIgnoredBy(pushed) ? undefined : this.holderOf(item.key);
     const supersedes = this.#supersedes(pushed);
+    const replacedBlocker = supersedes ? this.#earlierOf(item.key) : undefined;
+    if (replacedBlocker !== undefined) this.#dispossessed.add(replacedBlocker);
     const dead = holder?.state === "dead" && this.#backlog.hasSafeRules ? holder : undefined;
     const runsFirst = dead?.hasPlace && item.group !== "" && dead.group === item.group;
     const earlier = runsFirst && !supersedes ? dead : undefined;

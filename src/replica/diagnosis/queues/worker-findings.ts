@@ -74,7 +74,7 @@ function heldQueue(state: ObservedState, moment: Moment, queue: WorkQueueView): 
     affectedCount: waitingCount,
     advice:
       "Set each sequence that your programs use, if any, with holdfast seq NAME --set NUMBER --after-restore. " +
-      "Then end the hold with holdfast recovery release-sequences --force. " +
+      "Then end the hold with holdfast recovery release-sequences. " +
       "The queue also continues without keepDeadMs, or after holdfast upgrade finalize.",
     ...command(moment, "recovery", "status"),
   };

@@ -90,7 +90,7 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
     const isListed = hasKey && key.untilFinished === true;
     const isSuperseded =
       key?.supersededId === id ||
-      (item.dead && key !== undefined && key.id > id && !hasKey) ||
+      (item.dead && key?.untilFinished && !key.isReclaimed && key.id > id && !hasKey) ||
       state.observed.superseded.has(item);
     return Object.assign(
       itemView(core, item),

@@ -8,7 +8,7 @@ import { SINCE } from "../../kernel/formats.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { freeDedupeKey } from "./dedupe-keys.js";
 import { type Crashed, isolateCrashed, isolatedBehind, releaseNextIsolated } from "./isolation.js";
-import { isInGroup, type QueueItem, revived, withDelay, withLostKey } from "./item.js";
+import { isInGroup, type QueueItem, revived, withDelay } from "./item.js";
 import {
   canBeRetriedIn,
   firstDelayMs,
@@ -18,7 +18,7 @@ import {
   reviveInPlace,
   successorOf,
 } from "./latest.js";
-import { hasJustLostKey } from "./lost-keys.js";
+import { settleKey } from "./lost-keys.js";
 import { reportAttempt, reportBacklog, reportTenantClaim } from "./reports.js";
 import { offerRetry } from "./retry.js";
 import { backoffMs } from "./settings.js";
@@ -159,8 +159,7 @@ function retryOrDie(
 
   if (waitMs === null) {
     const blocks = wouldBlock(queue, item);
-    const died = { ...free, dead: true, blocks };
-    const dead = hasJustLostKey(state, died) ? withLostKey(died) : died;
+    const dead = settleKey(state, { ...free, dead: true, blocks });
     transition(state, queue, item, dead);
     reportBacklog(state, queue, -1, "dead");
     reportAttempt(state, queue, item, "dead", given);

@@ -42,14 +42,14 @@ export const asMetBy = (
   { dedupeMode }: PushedItem,
   holder: KeyHolder | undefined,
 ): KeyHolder | undefined =>
-  holder?.key.isReclaimed && dedupeMode === undefined
+  holder?.key.isReclaimed && holder.key.untilMs === 0 && dedupeMode === undefined
     ? { key: holder.key, item: undefined }
     : holder;
 
 /** A dead item keeps its key so that it can be found, but does not make a later push redundant. */
 export function isDuplicate({ dedupeMode }: PushedItem, { key, item }: KeyHolder): boolean {
   if (dedupeMode === "replace" || dedupeMode === "latest") return false;
-  if (key.isReclaimed && item === undefined) return false;
+  if (key.isReclaimed && key.untilMs === 0 && item === undefined) return false;
   return !(key.untilFinished && key.untilMs === 0 && item?.dead);
 }
 

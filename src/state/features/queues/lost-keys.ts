@@ -5,7 +5,8 @@
  *
  * An item that blocks the later item's group must still run first, or the group would lose its
  * order. The key then covers both items: it names the later item, and links to the *earlier* item
- * for as long as that item is in the group. If the later item is deleted, the key returns.
+ * for as long as that item is in the group. If the later item is deleted, the key returns. A
+ * replacement supersedes a dead earlier item, and is rejected while the earlier item is alive.
  *
  * Earlier formats stored no mark, and an item does not record its mode. Finalizing marks the items
  * whose keys still show the loss. Any other item from those formats may have lost its key too, so
@@ -20,7 +21,7 @@ import { isInGroup, type QueueItem, withLostKey } from "./item.js";
 import type { WorkQueue } from "./work-queue.js";
 import { isLatest, type TakenKey } from "./work-queues.js";
 
-/** Marking so many items takes about 0.1 s. This limit is part of the log entry format. */
+/** A mark costs ten times as much as a lookup. This limit is part of the log entry format. */
 const MAX_MARKED = 10_000;
 
 /** Returns the item that runs before the key's item, if there still is such an item. */
@@ -43,48 +44,54 @@ function allowsRequeue(
   key: TakenKey | undefined,
 ): boolean {
   if (item.hasLostKey) return false;
-  if (key === undefined || key.id === item.id) return true;
+  // A key without a mode does not promise that only one of its items runs.
+  if (!key?.untilFinished || key.id === item.id) return true;
   const holder = workQueues.item(workQueues.ofItem(item), key.id);
-  // A key without a mode promises nothing, but a key that has outlasted its item can have had a
-  // mode, and cannot be reclaimed.
-  if (!key.untilFinished) return holder !== undefined || item.id > workQueues.lastUnmarkedId;
   return item.blocks && holder?.group === item.group && !holder.dead && !isLatest(key);
-}
-
-/** Whether a dead item without a mark needs one, because its key now covers only a later item. */
-export function hasJustLostKey(state: ReadonlyState, dead: QueueItem): boolean {
-  const key = keyOf(state, dead);
-  if (key === undefined || key.id <= dead.id) return false;
-  if (key.earlierId === dead.id) return !dead.blocks;
-  const isUnmarked = dead.id <= state.workQueues.lastUnmarkedId;
-  const hasMode = key.untilFinished === true && !key.isReclaimed;
-  return isUnmarked && hasMode && !allowsRequeue(state, dead, key);
 }
 
 export const mayBeRequeued = (state: ReadonlyState, dead: QueueItem): boolean =>
   state.entryFormat < SINCE.requeueChecksKeys || allowsRequeue(state, dead, keyOf(state, dead));
 
+/** Updates the key of an item that has died. Returns the item, with a mark if it has lost the key. */
+export function settleKey(state: ReplicatedState, dead: QueueItem): QueueItem {
+  const { workQueues } = state;
+  const key = keyOf(state, dead);
+  if (key === undefined) return dead;
+  if (key.isReclaimed) {
+    // Otherwise, an item that always fails would keep the other items of its key from running.
+    if (key.id === dead.id && key.untilMs === 0) workQueues.freeKey(key);
+    return dead;
+  }
+  if (key.earlierId === dead.id) return dead.blocks ? dead : withLostKey(dead);
+  if (dead.id > workQueues.lastUnmarkedId || !key.untilFinished || key.id <= dead.id) return dead;
+  if (!allowsRequeue(state, dead, key)) return withLostKey(dead);
+  workQueues.takeKey({ ...key, earlierId: dead.id });
+  return dead;
+}
+
 /** Called for the first entry of the format that stores the marks. */
 export function markLostKeys(state: ReplicatedState): void {
   const { workQueues } = state;
   workQueues.lastUnmarkedId = workQueues.counter;
-  const lost: QueueItem[] = [];
+  const lost: (readonly [dead: QueueItem, marked: QueueItem])[] = [];
   for (const record of workQueues.records.values("", null)) {
     const queue = workQueues.ofItem({ queue: record.number });
     if (queue.counts.dead === 0 || queue.dedupeKeys + queue.latestKeys === 0) continue;
     workQueues.scanItems(queue, "dead", 0, item => {
       if (lost.length === MAX_MARKED) return false;
-      if (hasJustLostKey(state, item)) lost.push(item);
+      const settled = settleKey(state, item);
+      if (settled !== item) lost.push([item, settled]);
       return true;
     });
   }
   // A dead item is in no claim order, so `transition` would only wake the workers.
-  for (const item of lost) workQueues.store(workQueues.ofItem(item), item, withLostKey(item));
+  for (const [dead, marked] of lost) workQueues.store(workQueues.ofItem(dead), dead, marked);
 }
 
 /** Plans the changes to keys that the dead items of one requeue need. */
 export class RequeuedKeys {
-  /** The number of bytes by which the state will grow. */
+  /** An upper bound of the bytes by which the state will grow. */
   growth = 0;
   readonly #state: ReplicatedState;
   readonly #planned = new Map<string, TakenKey>();
@@ -96,28 +103,32 @@ export class RequeuedKeys {
   /** Returns false if the item must stay dead. */
   admit(item: QueueItem): boolean {
     const state = this.#state;
+    const { workQueues } = state;
     const { queue, id, dedupeKey: key } = item;
     if (key === "" || state.entryFormat < SINCE.requeueChecksKeys) return true;
     const taken = this.#planned.get(key) ?? keyOf(state, item);
     if (!allowsRequeue(state, item, taken)) return false;
 
-    if (taken === undefined && id <= state.workQueues.lastUnmarkedId) {
-      this.#planned.set(key, {
-        queue,
-        key,
-        id,
-        untilMs: 0,
-        untilFinished: true,
-        isReclaimed: true,
-      });
-      this.growth += charged(state, state.workQueues.keyGrowth(key), dedupeKeySurcharge(key));
-    } else if (taken?.untilFinished && taken.id !== id) {
-      this.#planned.set(key, { ...taken, earlierId: id });
+    if (taken?.untilFinished) {
+      if (taken.id !== id) this.#planned.set(key, { ...taken, earlierId: id });
+    } else if (
+      id <= workQueues.lastUnmarkedId &&
+      !workQueues.item(workQueues.ofItem(item), taken?.id ?? 0)
+    ) {
+      // A key that has outlasted its item keeps its minimum time.
+      const untilMs = taken?.untilMs ?? 0;
+      this.#planned.set(key, { queue, key, id, untilMs, untilFinished: true, isReclaimed: true });
+      this.growth += charged(state, workQueues.keyGrowth(key), dedupeKeySurcharge(key));
     }
     return true;
   }
 
   commit(): void {
-    for (const key of this.#planned.values()) this.#state.workQueues.takeKey(key);
+    const { workQueues } = this.#state;
+    for (const key of this.#planned.values()) {
+      const before = workQueues.takenKey(workQueues.ofItem(key), key.key);
+      if (before !== undefined) workQueues.freeKey(before);
+      workQueues.takeKey(key);
+    }
   }
 }

@@ -38,10 +38,10 @@ function checkNoEarlierItem(
   queue: WorkQueue | undefined,
   { key }: KeyHolder,
 ): Refusal | null {
-  if (earlierItemOf(state, queue, key) === undefined) return null;
+  if (earlierItemOf(state, queue, key)?.dead !== false) return null;
   return invalidBecause(
     "dedupeMode",
-    "this key has two items in one group, and the first has not finished; requeue or purge that item if it is dead, or cancel the key",
+    "this key has two items in one group, and the first is waiting or running; retry when it has finished, or cancel the key",
   );
 }
 

@@ -19,6 +19,7 @@ import {
   withLostKey,
 } from "./item.js";
 import { firstDelayMs, restartedDelayMs, reviveInPlace, withNewValue } from "./latest.js";
+import { earlierItemOf } from "./lost-keys.js";
 import { PRIORITIES, type Priority } from "./priorities.js";
 import { reportBacklog } from "./reports.js";
 import { MAX_DELAY_MS } from "./settings.js";
@@ -26,6 +27,7 @@ import { SHARED } from "./tenants/tenant.js";
 import { tenantToJoin } from "./tenants/tenant-table.js";
 import { transition } from "./transition.js";
 import type { WorkQueue } from "./work-queue.js";
+import { isLatest } from "./work-queues.js";
 
 export function checkPushed(
   state: ReplicatedState,
@@ -162,6 +164,8 @@ export function push(
   const key = item.dedupeKey === "" ? undefined : newKey(state, item, pushed, holder);
   if (holder !== undefined) workQueues.freeKey(holder.key);
   if (key !== undefined) workQueues.takeKey(key);
+  const replacedBlocker = holder && isLatest(key) && earlierItemOf(state, queue, holder.key);
+  if (replacedBlocker) noteLostKey(state, queue, replacedBlocker);
 
   if (isChanged) {
     changeItem(state, queue, item, pushed);

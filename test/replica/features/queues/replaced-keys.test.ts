@@ -334,6 +334,18 @@ test("a requeue reports the item that it skips, and the listing marks that item"
   expect(t.do("queue.items", { name }).items.map(one => one.superseded)).toEqual([true, undefined]);
 });
 
+test("the listing does not mark a dead item without a mode whose key was pushed again", () => {
+  const { t, claim } = begin("untilFinished");
+  const push = () => t.do("queue.push", { name, value: "", dedupeKey: "k", dedupeMs: 0 });
+  push();
+  t.do("queue.nack", { ...claim(), outcome: "dead" });
+  push();
+  expect(t.do("queue.items", { name }).items.map(one => "superseded" in one)).toEqual([
+    false,
+    false,
+  ]);
+});
+
 test("a blocking item's finding offers no requeue while another group's item holds its key", () => {
   const { t, push, claim, warnings } = begin("untilFinished");
   push({ group: "g" });
