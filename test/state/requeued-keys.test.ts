@@ -195,11 +195,31 @@ describe.each([
       expect(q.state.workQueues.dedupeBytes).toBe(0);
     });
 
-    it("frees its reclaimed key if it dies again", () => {
+    it("lets another item reclaim its key if it dies again", () => {
       const q = finalized(UNIQUE);
       requeue(q);
       q.nack(q.claim(), "dead");
       expect([requeue(q, "-2"), q.claim()]).toMatchObject([{ count: 1 }, "-2"]);
+    });
+
+    it("keeps its reclaimed key if it dies again, so that a replacement deletes it", () => {
+      const q = finalized(UNIQUE);
+      requeue(q, "-1");
+      q.nack(q.claim(), "dead");
+      q.push("-4", REPLACE);
+      expect(q.values()).toBe("-2 -4");
+    });
+
+    it("without a mode drops no push after a reclaimed key has returned to it", () => {
+      const plain = { dedupeKey, dedupeMs: 0 };
+      const q = kill(new Queue(reloads, {}, SINCE.requeueChecksKeys - 1), "-1/g", plain);
+      q.configure({ blockOnDead: true });
+      kill(q, "-2/g", plain).format = ENTRY_FORMAT;
+      requeue(q, "-1");
+      requeue(q, "-2");
+      expect(q.claim()).toBe("-2");
+      q.run({ kind: "queue.purge", name, ids: [q.held.get("-1")!.id], onlyDead: false });
+      expect(q.push("-3", plain)).toMatchObject({ duplicates: [] });
     });
 
     it("is superseded if it blocks, and a replacement follows finalizing", () => {

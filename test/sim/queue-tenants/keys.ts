@@ -157,8 +157,10 @@ export class Keys {
     if (!this.#backlog.hasSafeRules || item.key === "") return true;
     if (this.#dispossessed.has(item)) return false;
     const key = this.#keys.get(item.key);
-    if (key === undefined || !this.#hasMode(key)) {
-      if (item.isMarked || this.holderOf(item.key) !== undefined) return true;
+    const holder = this.holderOf(item.key);
+    const isAbandoned = key?.isReclaimed && (holder?.state ?? "dead") === "dead";
+    if (key === undefined || isAbandoned || !this.#hasMode(key)) {
+      if (item.isMarked || (holder !== undefined && !isAbandoned)) return true;
       sometimes("an item from an earlier format reclaimed its key");
       this.#set(item, { untilFinished: true, untilMs: key?.untilMs ?? null, isReclaimed: true });
       this.regained.push(item.key);
@@ -175,9 +177,8 @@ export class Keys {
   failed(item: Known): void {
     const key = this.#keys.get(item.key);
     if (item.state !== "dead" || key === undefined || !this.#backlog.hasSafeRules) return;
-    if (key.isReclaimed) {
-      if (key.item === item && key.untilMs === null) this.#keys.delete(item.key);
-    } else if (key.earlier === item) {
+    if (key.isReclaimed) return;
+    if (key.earlier === item) {
       if (!item.hasPlace) this.#dispossessed.add(item);
     } else if (!item.isMarked && this.#hasMode(key) && key.item.id > item.id) {
       if (key.supersedes || !this.#isAhead(item)) this.#dispossessed.add(item);
@@ -227,7 +228,7 @@ export class Keys {
     const earlier = this.#earlierOf(item.key);
     if (event === "deleted" && earlier !== undefined) {
       sometimes("a key returned to its earlier item");
-      this.#set(earlier, { untilFinished: true, untilMs: null });
+      this.#set(earlier, { untilFinished: true, untilMs: null, isReclaimed: key.isReclaimed });
       this.regained.push(item.key);
       return;
     }

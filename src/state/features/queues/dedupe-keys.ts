@@ -173,7 +173,8 @@ function freeOrReturn(state: ReplicatedState, from: WorkQueue, taken: TakenKey):
   const earlier = earlierItemOf(state, from, taken);
   if (earlier === undefined) return;
   const { queue, id, dedupeKey: key } = earlier;
-  state.workQueues.takeKey({ queue, key, id, untilMs: 0, untilFinished: true });
+  const returned = { queue, key, id, untilMs: 0, untilFinished: true } as const;
+  state.workQueues.takeKey(taken.isReclaimed ? { ...returned, isReclaimed: true } : returned);
 }
 
 /** Returns the key that remains for the rest of its minimum time when its item is gone. */

@@ -37,6 +37,18 @@ export function earlierItemOf(
 const keyOf = ({ workQueues }: ReadonlyState, item: QueueItem): TakenKey | undefined =>
   item.dedupeKey === "" ? undefined : workQueues.takenKey(workQueues.ofItem(item), item.dedupeKey);
 
+/**
+ * Returns the key as a requeue treats it. A reclaimed key is free once its item is dead or gone, or
+ * an item that always fails would keep the other items of its key from running.
+ */
+function keyForRequeue(state: ReadonlyState, item: QueueItem): TakenKey | undefined {
+  const taken = keyOf(state, item);
+  if (!taken?.isReclaimed) return taken;
+  const { queue, key, untilMs } = taken;
+  const holder = state.workQueues.item(state.workQueues.ofItem(item), taken.id);
+  return holder?.dead === false ? taken : { queue, key, id: 0, untilMs };
+}
+
 /** `key` is the record of the dead item's key, if that key is taken. */
 function allowsRequeue(
   { workQueues }: ReadonlyState,
@@ -51,18 +63,14 @@ function allowsRequeue(
 }
 
 export const mayBeRequeued = (state: ReadonlyState, dead: QueueItem): boolean =>
-  state.entryFormat < SINCE.requeueChecksKeys || allowsRequeue(state, dead, keyOf(state, dead));
+  state.entryFormat < SINCE.requeueChecksKeys ||
+  allowsRequeue(state, dead, keyForRequeue(state, dead));
 
 /** Updates the key of an item that has died. Returns the item, with a mark if it has lost the key. */
 export function settleKey(state: ReplicatedState, dead: QueueItem): QueueItem {
   const { workQueues } = state;
   const key = keyOf(state, dead);
-  if (key === undefined) return dead;
-  if (key.isReclaimed) {
-    // Otherwise, an item that always fails would keep the other items of its key from running.
-    if (key.id === dead.id && key.untilMs === 0) workQueues.freeKey(key);
-    return dead;
-  }
+  if (key === undefined || key.isReclaimed) return dead;
   if (key.earlierId === dead.id) return dead.blocks ? dead : withLostKey(dead);
   if (dead.id > workQueues.lastUnmarkedId || !key.untilFinished || key.id <= dead.id) return dead;
   if (!allowsRequeue(state, dead, key)) return withLostKey(dead);
@@ -106,7 +114,7 @@ export class RequeuedKeys {
     const { workQueues } = state;
     const { queue, id, dedupeKey: key } = item;
     if (key === "" || state.entryFormat < SINCE.requeueChecksKeys) return true;
-    const taken = this.#planned.get(key) ?? keyOf(state, item);
+    const taken = this.#planned.get(key) ?? keyForRequeue(state, item);
     if (!allowsRequeue(state, item, taken)) return false;
 
     if (taken?.untilFinished) {
