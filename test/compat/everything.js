@@ -188,7 +188,7 @@ async function shareQueue({ write, done }, [{ lease }], name) {
  * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
  */
 async function prioritizeQueue({ write, done }, [{ lease }], name) {
-  await write("queue/configure", { name, priorityLabel: "level", keepDeadMs: 86_400_000 });
+  await write("queue/configure", { name, priorityLabel: "level" });
   await write("queue/configuretenants", { name, label: "tenant" });
   const levels = { dead: "high", running: "High", replaced: "low", cancelled: "low", kept: "" };
   const items = Object.entries(levels).map(([dedupeKey, level]) => ({
@@ -199,6 +199,8 @@ async function prioritizeQueue({ write, done }, [{ lease }], name) {
   }));
   await write("queue/push", { name, items });
   const claimed = await done("queue/claim", { name, lease, limit: 2 });
+  // In a hold before format 13, this setting would have prevented the claim.
+  await write("queue/configure", { name, keepDeadMs: 86_400_000 });
   await done("queue/nack", { name, token: claimed.items[0].token, outcome: "dead" });
   await write("queue/push", { name, ...items[2], value: "replacement", dedupeMode: "replace" });
   await write("queue/cancel", { name, dedupeKey: "cancelled" });

@@ -124,7 +124,7 @@ async function stopSnapshots() {
   await ready();
 }
 const content = await writeEverything(recorder, stopSnapshots);
-await done("recovery/update", { releaseSequences: true });
+await done("recovery/update", { releaseSequences: true, releaseQueues: true });
 // The standby is removed again, so that a node that opens the directory does not dial its address.
 const peerUrls = [`http://127.0.0.1:${await freePort()}`];
 await done("cluster/add", { name: "far", peerUrls, standby: true });

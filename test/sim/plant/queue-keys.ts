@@ -40,7 +40,7 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: a replacement deletes another tenant's item",
     file: `${STATE}/push-conflicts.js`,
-    find: "checkSameTenant(queue, pushed, holder) ?? checkSameGroup",
+    find: "checkSameTenant(queue, pushed, holder) ??\n            checkSameGroup",
     replace: "checkSameGroup",
     withinSeeds: 5,
     why: "a tenant loses work",
@@ -130,8 +130,8 @@ const KEYS: readonly Bug[] = [
   {
     name: "keys: an item from an earlier format is requeued without its key",
     file: `${STATE}/lost-keys.js`,
-    find: "id <= workQueues.lastUnmarkedId",
-    replace: "false",
+    find: "if (id <= workQueues.lastUnmarkedId",
+    replace: "if (false",
     withinSeeds: 10,
     why: "one key has two claims",
     by: /held its key|a cancel reported|was claimed, and is dead|find missed/,
