@@ -147,6 +147,7 @@ export const FIXED_SCENARIOS = [
   "damagedDisk",
   "divergence",
   "expiry",
+  "sharedKey",
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 

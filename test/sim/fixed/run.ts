@@ -14,6 +14,7 @@ import { fullState } from "./full-state.js";
 import { latentDamage } from "./latent-damage.js";
 import { outage } from "./outage.js";
 import { resentItemClaim, resentRunClaim } from "./resent-claims.js";
+import { sharedKey } from "./shared-key.js";
 import { shortMemory } from "./short-memory.js";
 import type { Steps } from "./steps.js";
 
@@ -28,6 +29,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   resentRunClaim,
   divergence,
   expiry,
+  sharedKey,
 };
 
 /** By this time the cluster has a leader and writes the current entry format. */
