@@ -5,6 +5,7 @@
 import { InvalidArgumentError } from "commander";
 import type { Client } from "holdfast-client";
 import { argumentFor, isDate, spanOf, writtenTime } from "../job/times.js";
+import { nullIfUnseen } from "./external.js";
 
 /** Returns the text unchanged if it is a time. */
 export function moment(text: string): string {
@@ -44,10 +45,9 @@ export async function whyAtIsOffSchedule(
   { slot, tz }: { readonly slot: number; readonly tz: string },
 ): Promise<string> {
   if (atMs === slot) return "";
-  // A role may permit running a job but not inspecting it.
   const found = await client
     .call("job.runs", { job, before: atMs + 1, limit: 1 })
-    .catch(() => null);
+    .catch(nullIfUnseen);
   if (found?.runs[0]?.slot !== atMs) return "";
   return (
     `the run of ${argumentFor(atMs, tz)} belongs to another schedule; to retry it, pass ` +

@@ -12,6 +12,12 @@ const MAX_EARLY_MS = 5_000;
 const MAX_SHIFT_MS = 2 * 3_600_000;
 const UNSEEN: ReadonlySet<string> = new Set(["NO_SUCH_JOB", "PERMISSION_DENIED"]);
 
+/** A job may be new, and a role may permit running a job but not inspecting it. */
+export function nullIfUnseen(error: unknown): null {
+  if (error instanceof HoldfastError && UNSEEN.has(error.code)) return null;
+  throw error;
+}
+
 export interface CronStart {
   /** The expression as the user wrote it, because the node's checks need that spelling. */
   readonly cron: string;
@@ -45,11 +51,7 @@ export async function declareExternal(
   { cron, tz, slot }: CronStart,
   { late, overlap = "skip", onAbandon = "reclaim" }: JobSettings,
 ): Promise<string> {
-  const stored = await client.call("job.get", { job, runs: 0 }).catch((error: unknown) => {
-    // A role may permit running a job but not inspecting it.
-    if (error instanceof HoldfastError && UNSEEN.has(error.code)) return null;
-    throw error;
-  });
+  const stored = await client.call("job.get", { job, runs: 0 }).catch(nullIfUnseen);
   if (stored?.definition !== undefined && stored.definition.external !== true) {
     const { cron: theirs, everyMs = 0, tz: zone } = stored.definition;
     const timetable =
