@@ -8,11 +8,15 @@ import { changedPaths, isDevelopment, releaseOf, versionOf } from "./versions.js
 
 /** @typedef {import("./versions.js").Files} Files */
 
-/** @param {string} release */
-export const recordingsOf = release =>
-  ["json.gz", "tar.gz", "backup.gz", "entries.gz", "queues.logs.br", "rules.logs.br"].map(
-    extension => `test/compat/releases/${release}.${extension}`,
-  );
+const DATA = ["json.gz", "tar.gz", "backup.gz"];
+const LOGS = ["entries.gz", "queues.logs.br", "rules.logs.br"];
+
+/**
+ * Only a release that adds a format has logs, because the rules of a released format never change.
+ * @type {(release: string, addsFormat: boolean) => string[]}
+ */
+export const recordingsOf = (release, addsFormat) =>
+  [...DATA, ...(addsFormat ? LOGS : [])].map(ending => `test/compat/releases/${release}.${ending}`);
 
 /** @type {(root: string, ...args: string[]) => string} */
 const git = (root, ...args) =>
@@ -50,8 +54,8 @@ function commitOf(root, release) {
 
 /**
  * Returns the paths that it has written. `record` must create the recordings of a release.
- * @type {(root: string, version: string, record: (release: string) => Promise<void>) =>
- *   Promise<string[]>}
+ * @type {(root: string, version: string,
+ *   record: (release: string, addsFormat: boolean) => Promise<void>) => Promise<string[]>}
  */
 export async function moveTo(root, version, record) {
   const before = committedFiles(root);
@@ -60,7 +64,9 @@ export async function moveTo(root, version, record) {
   if (!allowed.includes(version))
     throw new Error(`${version} cannot follow version ${current}; use ${allowed.join(" or ")}`);
   const isRelease = !isDevelopment(version);
-  const recordings = isRelease ? recordingsOf(version) : [];
+  const [newest, previous] = releasesOf(before);
+  const addsFormat = newest?.format !== previous?.format;
+  const recordings = isRelease ? recordingsOf(version, addsFormat) : [];
   const existing = recordings.find(path => existsSync(join(root, path)));
   if (existing !== undefined)
     throw new Error(`${existing} already exists; remove it only if ${version} was never released`);
@@ -76,7 +82,7 @@ export async function moveTo(root, version, record) {
   };
   try {
     write(after);
-    if (isRelease) await record(version);
+    if (isRelease) await record(version, addsFormat);
   } catch (error) {
     write(before);
     for (const path of recordings) rmSync(join(root, path), { force: true });

@@ -1,12 +1,12 @@
 // The edits that turn a development version into a release, and a release into the next development
 // version. They work in memory, so that a missing passage is found before any file is written.
-import { CHANGELOG, FORMATS, formatsOf, UNRELEASED, withUpgradeTable } from "./history.js";
+import { CHANGELOG, FORMATS, formatsOf, UNRELEASED } from "./history.js";
 import { releaseOf, versionOf, withGoRequirements, withVersion } from "./versions.js";
 
 /** @typedef {import("./versions.js").Files} Files */
 
-const UPGRADES = "docs/operating/upgrades.md";
 const RELEASED_RULES = "test/tidy/released-rules.txt";
+const NO_STEPS = "### Upgrade steps\n\nThis release needs no upgrade steps.";
 const IN_DEVELOPMENT = "This release is in development.";
 
 /** @type {(files: Files, path: string, passage: string | RegExp, replacement: string) => void} */
@@ -47,15 +47,11 @@ export function released(before, date) {
   replace(files, CHANGELOG, heading + IN_DEVELOPMENT, `${heading}Released on ${date}.`);
   const newest = formatsOf(files).at(-1);
   if (newest?.release === UNRELEASED) releaseFormat(files, newest.format, release);
-  return withUpgradeTable(files);
+  return files;
 }
 
 /** @param {string} release */
-function changelogHead(release) {
-  const anchor = `upgrading-to-${release.replaceAll(".", "")}`;
-  const link = `[Upgrading to ${release}](operating/upgrades.md#${anchor})`;
-  return `## ${release}\n\n${IN_DEVELOPMENT} Read ${link} first.`;
-}
+const changelogHead = release => `## ${release}\n\n${IN_DEVELOPMENT}`;
 
 /**
  * A commit cannot contain its own hash, so the release's commit is recorded only here. The log
@@ -66,10 +62,13 @@ export function opened(before, version, commit) {
   const [last, next] = [versionOf(before), releaseOf(version)];
   const files = withVersion(before, version);
   const dated = new RegExp(`^## ${last}\\n\\nReleased on [\\d-]+`, "m");
-  replace(files, CHANGELOG, dated, `${changelogHead(next)}\n\n$& (commit ${commit})`);
-  const section = `## Upgrading to ${next}\n\nThis release has no upgrade notes yet.`;
-  replace(files, UPGRADES, /^## Upgrading to/m, `${section}\n\n$&`);
-  return withUpgradeTable(files);
+  replace(
+    files,
+    CHANGELOG,
+    dated,
+    `${changelogHead(next)}\n\n${NO_STEPS}\n\n$& (commit ${commit})`,
+  );
+  return files;
 }
 
 /**
@@ -80,6 +79,5 @@ export function renumbered(before, version) {
   const [old, next] = [releaseOf(versionOf(before)), releaseOf(version)];
   const files = withVersion(before, version);
   replace(files, CHANGELOG, changelogHead(old), changelogHead(next));
-  replace(files, UPGRADES, `## Upgrading to ${old}\n`, `## Upgrading to ${next}\n`);
-  return withUpgradeTable(files);
+  return files;
 }

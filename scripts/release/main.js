@@ -19,8 +19,8 @@ async function step(title, args, env = {}) {
   if (!ok) throw new Error(`could not ${title}; see the output above`);
 }
 
-/** @param {string} release */
-async function record(release) {
+/** @type {(release: string, addsFormat: boolean) => Promise<void>} */
+async function record(release, addsFormat) {
   const vitest = ["node_modules/vitest/vitest.mjs", "run"];
   // The tests record from the sources, whatever the caller's environment selects.
   const env = { TEST_COMPILED: "0" };
@@ -28,6 +28,7 @@ async function record(release) {
   await step("build the packages", ["scripts/bundle.js"]);
   await step("record the data", ["test/compat/make.js", "dist/cjs/node.cjs", release]);
   await step("open the data again", [...vitest, "test/compat/opens", "-t", release], env);
+  if (!addsFormat) return;
 
   const captures = mkdtempSync(join(tmpdir(), "holdfast-logs-"));
   try {

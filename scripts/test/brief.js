@@ -17,7 +17,6 @@ export const FULL_RUN_ONLY = [
   // Variations of what the suites of the clients test
   ...files("e2e", "bytes snippets"),
   // Releases before the previous release
-  ...files("compat", "item-keys relative-days"),
   // Other people's programs, and the packaged executable
   ...files("etcd", "go kubernetes migration patroni v2-libraries"),
   ...files("e2e", "chart package proxy"),

@@ -16,7 +16,7 @@ import {
   unpackWithApt,
   VENV,
 } from "./installers.js";
-import { PEER_RELEASES } from "./peer-releases.js";
+import { TOO_OLD_RELEASE } from "./peer-releases.js";
 import { wine } from "./wine.js";
 
 /**
@@ -133,7 +133,7 @@ const PROGRAMS = /** @satisfies {Record<string, Program>} */ ({
   filefrag: fromDebian("filefrag", "e2fsprogs"),
   "git-history": {
     find: () => {
-      const args = ["rev-parse", "--quiet", ...PEER_RELEASES.map(one => `${one.commit}^{commit}`)];
+      const args = ["rev-parse", "--quiet", `${TOO_OLD_RELEASE?.commit}^{commit}`];
       return spawnSync("git", args, { cwd: ROOT }).status === 0 ? ROOT : undefined;
     },
     install: byHand("use a full clone, or run git fetch --unshallow"),

@@ -77,7 +77,7 @@ export * from "./features/queues/tenants/read.js";
 export { ByteBudget } from "./kernel/byte-budget.js";
 export { bypassesPermissions, CLUSTER, LOCAL_ADMIN, NOBODY } from "./kernel/caller.js";
 export * from "./kernel/command/command.js";
-export { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "./kernel/command/number.js";
+export { BASE_ENTRY_FORMAT, ENTRY_FORMAT, PREVIOUS_BASE_FORMAT } from "./kernel/command/number.js";
 export * from "./kernel/command/result.js";
 export { FORMAT_RELEASES } from "./kernel/format-releases.js";
 export { SINCE } from "./kernel/formats.js";

@@ -4,7 +4,6 @@
  * advances, and loop-driver.ts implements those rules.
  */
 import type { Client, ConnectOptions } from "holdfast-client";
-import { ENTRY_FORMAT } from "../state/index.js";
 import { TestClient } from "./client.js";
 import { Hint } from "./hint.js";
 import { LoopDriver } from "./loop-driver.js";
@@ -76,21 +75,13 @@ const ASKED_AGAIN_WITHIN_MS = 250;
  * Starts a cluster, and resolves when it has a leader. Rejects with a `RangeError` for invalid
  * options.
  */
-export function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
-  return startOnFormat(ENTRY_FORMAT, options);
-}
-
-/** Lets Holdfast's own tests use a cluster whose upgrade has not been finalized. */
-export async function startOnFormat(
-  format: number,
-  options: TestClusterOptions,
-): Promise<TestCluster> {
+export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const { nodes = 3, seed = 1, giveWayNeedsEvidence = false } = options;
   if (!Number.isInteger(nodes) || nodes < 1 || nodes > MAX_NODES)
     throw new RangeError(`nodes must be an integer from 1 to ${MAX_NODES}; got ${nodes}`);
   if (!Number.isSafeInteger(seed) || seed < 0)
     throw new RangeError(`seed must be an integer from 0 to 2^53-1; got ${seed}`);
-  const cluster = new Cluster({ nodes, seed, giveWayNeedsEvidence }, format);
+  const cluster = new Cluster({ nodes, seed, giveWayNeedsEvidence });
   await cluster.begin();
   return cluster;
 }
@@ -108,10 +99,7 @@ class Cluster implements TestCluster {
   #dropping: Promise<void> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(
-    { nodes, seed, giveWayNeedsEvidence }: Required<TestClusterOptions>,
-    newestFormat: number,
-  ) {
+  constructor({ nodes, seed, giveWayNeedsEvidence }: Required<TestClusterOptions>) {
     this.#seed = seed;
     this.#driver = new LoopDriver(
       this.#loop,
@@ -124,7 +112,6 @@ class Cluster implements TestCluster {
       network: this.#network,
       seed,
       names,
-      newestFormat,
       giveWayNeedsEvidence,
       onFatal: (message: string) => {
         throw new Error(message);

@@ -19,7 +19,6 @@ import type { LogFailure, ReplicatedLog } from "../log/port/index.js";
 import type { Coordinator } from "../replica/coordinator/index.js";
 import { createReplica, type Replica } from "../replica/index.js";
 import { nodeBytes, nodeChecksum } from "../server/ports/index.js";
-import { ENTRY_FORMAT } from "../state/index.js";
 import { MemoryDisk } from "./memory-disk.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import { Process } from "./process.js";
@@ -47,8 +46,6 @@ export interface NodeEnvironment {
   readonly seed: number;
   /** The names of all members, including this node. */
   readonly names: readonly string[];
-  /** See `ReplicaOptions`. */
-  readonly newestFormat?: number;
   readonly giveWayNeedsEvidence?: boolean;
   readonly timing?: ElectionTiming;
   /** Returns the time that this node's next sync takes. Other disk operations take no time. */
@@ -103,7 +100,7 @@ export class TestNode {
 
   /** `forceNewCluster` is the first entry of a cluster that this node continues alone. */
   start(forceNewCluster: Uint8Array | null = null): void {
-    const { loop, network, newestFormat = ENTRY_FORMAT } = this.#environment;
+    const { loop, network } = this.#environment;
     this.#starts += 1;
     const process = new Process(loop);
     const log = this.#makeLog(process, forceNewCluster);
@@ -116,7 +113,6 @@ export class TestNode {
       endOfTurn: process,
       version: "testing",
       electionTimeoutMs: this.#timing.electionTimeoutMs,
-      newestFormat,
       areMembersAlike: true,
       giveWayNeedsEvidence: this.#environment.giveWayNeedsEvidence === true,
       onFatal: failure => this.#failed(process, failure),

@@ -1,5 +1,5 @@
 /**
- * Releases up to 0.12.0 drop the byte order mark of a long name in TypeScript. Whichever release
+ * Release 0.12.0 drops the byte order mark of a long name in TypeScript. Whichever release
  * the node and the clients run, a name must reach the same lock or key as before, or be rejected.
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
@@ -14,15 +14,13 @@ const ask = async (program: Program, ...words: Parameters<Program["ask"]>) =>
 
 const COMBINATIONS = ["old at old", "old at new", "new at old", "new at new"] as const;
 
-describe.each(["0.10.0", "0.12.0"])("beside release %s", version => {
-  /** This release also drops the mark from the responses. */
-  const dropsOnReading = version === "0.10.0";
+describe("beside release 0.12.0", () => {
   const programs = {} as Record<(typeof COMBINATIONS)[number], Program>;
   let cluster: Cluster;
   let oldClient: string;
 
   beforeAll(async () => {
-    const { server, client } = await programsOf(RELEASES.find(one => one.version === version)!);
+    const { server, client } = await programsOf(RELEASES.find(one => one.version === "0.12.0")!);
     oldClient = client;
     cluster = await Cluster.plan(2);
     const [oldNode, newNode] = cluster.nodes as [Node, Node];
@@ -53,17 +51,16 @@ describe.each(["0.10.0", "0.12.0"])("beside release %s", version => {
     }
   });
 
-  if (!dropsOnReading)
-    test("an old client with exact names keeps its lock through either node", async () => {
-      const name = marked(65, "exact");
-      for (const node of cluster.nodes) {
-        const exact = startTypeScript(node.url, oldClient, { HOLDFAST_EXACT_NAMES: "true" });
-        onTestFinished(() => void exact.close());
-        expect(await ask(exact, "lock", name)).toBe("held");
-        expect((await node.post("/v1/lock/acquire", { name, ttlMs: 15_000 })).status).toBe(409);
-        expect(await ask(exact, "unlock")).toBe("released");
-      }
-    });
+  test("an old client with exact names keeps its lock through either node", async () => {
+    const name = marked(65, "exact");
+    for (const node of cluster.nodes) {
+      const exact = startTypeScript(node.url, oldClient, { HOLDFAST_EXACT_NAMES: "true" });
+      onTestFinished(() => void exact.close());
+      expect(await ask(exact, "lock", name)).toBe("held");
+      expect((await node.post("/v1/lock/acquire", { name, ttlMs: 15_000 })).status).toBe(409);
+      expect(await ask(exact, "unlock")).toBe("released");
+    }
+  });
 
   describe.each(COMBINATIONS)("a client that is %s", first => {
     test.each([43, 44, 64])("excludes all others from a name of %i bytes", async bytes => {
@@ -71,10 +68,8 @@ describe.each(["0.10.0", "0.12.0"])("beside release %s", version => {
       expect(await ask(programs[first], "lock", name)).toBe("held");
       for (const other of COMBINATIONS.filter(one => one !== first))
         expect(await ask(programs[other], "lock", name), other).toBe("busy");
-      // From this length on, the key of the grant is long enough to lose its mark.
-      const cannotRelease = dropsOnReading && first === "old at old" && bytes >= 44;
-      expect(await ask(programs[first], "unlock")).toBe(cannotRelease ? "lost" : "released");
-      expect(await ask(programs["new at new"], "lock", name)).toBe(cannotRelease ? "busy" : "held");
+      expect(await ask(programs[first], "unlock")).toBe("released");
+      expect(await ask(programs["new at new"], "lock", name)).toBe("held");
     });
 
     test("writes a key of 64 bytes that all others find", async () => {
@@ -87,7 +82,7 @@ describe.each(["0.10.0", "0.12.0"])("beside release %s", version => {
       const value = marked(200);
       await programs[first].ask("put", first, value);
       const stored = await ask(programs["new at old"], "get", first);
-      expect(stored).toBe(dropsOnReading && first.startsWith("old") ? value.slice(1) : value);
+      expect(stored).toBe(value);
       expect(await ask(programs[first], "get", first)).toBe(stored);
     });
   });

@@ -54,23 +54,17 @@ const UPGRADES = RECORDED.filter(isWanted).map(release => ({
   }),
 }));
 
-/** The creator of a cluster chooses its format, which every later release must also read. */
-const RETURNS = PEER_RELEASES.flatMap((release, at) =>
-  PEER_RELEASES.slice(at).map(creator => ({ release, creator })),
-);
-
-// A brief run returns to the previous release. A rollback runs old code, so one runtime is enough.
-const ROLLBACKS = (process.env.TEST_SECOND_RUNTIME === "1" ? [] : variations(RETURNS)).map(
-  ({ release, creator }) => ({
-    title: `${release.version} reads this version's format ${creator.format}`,
+// A rollback runs old code, so one runtime is enough.
+const ROLLBACKS = (process.env.TEST_SECOND_RUNTIME === "1" ? [] : variations(PEER_RELEASES)).map(
+  release => ({
+    title: `${release.version} reads this version's format ${release.format}`,
     isFirst: false,
     async prepare(directory: string): Promise<Recording> {
       const folder = join(directory, "recording");
       mkdirSync(folder);
       const { server, offline } = await programsOf(release);
-      const { server: first } = await programsOf(creator);
       const env = { ...process.env, PORTS: (await freePorts(2)).join() };
-      const words = [MAKE, PROGRAMS.server, "current", folder, first];
+      const words = [MAKE, PROGRAMS.server, "current", folder, server];
       await promisify(execFile)(process.execPath, words, { env });
       return { path: join(folder, "current"), server, backupCommand: [offline, "backup"] };
     },

@@ -3,8 +3,8 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import type { Release } from "../../scripts/release/history.js";
-import { PEER_RELEASES } from "../../scripts/test/peer-releases.js";
-import { ENTRY_FORMAT } from "../../src/state/index.js";
+import { PEER_RELEASES, TOO_OLD_RELEASE } from "../../scripts/test/peer-releases.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../src/state/index.js";
 import { Holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { PROGRAMS } from "../e2e/harness/programs.js";
@@ -100,34 +100,70 @@ test.each(PREVIOUS_FORMAT)("only finalizing ends the rollback to $version", asyn
   await stopAndCheck();
 });
 
-// This test builds and runs the older releases.
-if (!IS_BRIEF)
-  test("--to opens no other format, whichever release the node runs", async () => {
-    const cluster = await Cluster.plan(1);
-    onTestFinished(() => cluster.close());
-    const [node] = cluster.nodes as [Node];
-    async function startWith(format: number) {
-      const release = PEER_RELEASES.find(one => one.format === format);
-      node.start(release === undefined ? PROGRAMS.server : (await programsOf(release)).server);
-      await cluster.ready();
-    }
-    const outcomeOf = async (to: number) => [
-      (await finalizeTo(node, to)).code,
-      await formatOf(node),
-    ];
+test.each(PREVIOUS_FORMAT)("--to opens no other format, on $version too", async release => {
+  const cluster = await Cluster.plan(1);
+  onTestFinished(() => cluster.close());
+  const [node] = cluster.nodes as [Node];
+  const outcomeOf = async (to: number) => [(await finalizeTo(node, to)).code, await formatOf(node)];
 
-    await startWith(8);
-    await node.post("/v1/kv/put", { key: "k", value: "v" });
-    expect((await finalizeTo(node, 9)).err).toContain("no member with release 0.9.0");
-    await node.kill();
-    await startWith(ENTRY_FORMAT);
-    expect(await outcomeOf(9)).toEqual([4, 8]);
-    await node.kill();
-    await startWith(9);
-    expect(await outcomeOf(8)).toEqual([0, 8]);
-    expect((await finalizeTo(node, 10)).err).toContain("log format 9, not 10");
-    expect(await outcomeOf(9)).toEqual([0, 9]);
+  node.start((await programsOf(release)).server);
+  await cluster.ready();
+  expect(await outcomeOf(ENTRY_FORMAT)).toEqual([4, BASE_ENTRY_FORMAT]);
+  await node.kill();
+  node.start(PROGRAMS.server);
+  await cluster.ready();
+  expect(await outcomeOf(BASE_ENTRY_FORMAT)).toEqual([0, BASE_ENTRY_FORMAT]);
+  expect((await finalizeTo(node, ENTRY_FORMAT + 1)).err).toContain(
+    `log format ${ENTRY_FORMAT}, not ${ENTRY_FORMAT + 1}`,
+  );
+  expect(await outcomeOf(ENTRY_FORMAT)).toEqual([0, ENTRY_FORMAT]);
+});
+
+async function restartAll(cluster: Cluster, program: string): Promise<void> {
+  await Promise.all(cluster.nodes.map(node => node.stop()));
+  for (const node of cluster.nodes) node.start(program);
+  await cluster.ready();
+}
+
+test("a node exits beside older members, and their release still opens its data", async () => {
+  const { cluster, released } = await startCluster(TOO_OLD_RELEASE!);
+  const node = await cluster.follower();
+  await node.post("/v1/kv/put", { key: "k", value: "kept" });
+  await node.stop();
+  node.start(PROGRAMS.server);
+  expect(await node.exit).not.toBe(0);
+  expect(node.log()).toMatch(/MEMBER_TOO_OLD.*previous release again/);
+  node.start(released);
+  await cluster.ready();
+  expect((await node.post("/v1/kv/get", { key: "k" })).body).toMatchObject({
+    kv: { value: "kept" },
   });
+  expect(await formatOf(node)).toBe(TOO_OLD_RELEASE!.format);
+
+  // The remedy with downtime.
+  await restartAll(cluster, PROGRAMS.server);
+  await node.post("/v1/kv/put", { key: "k", value: "new" });
+  expect(await formatOf(node)).toBe(BASE_ENTRY_FORMAT);
+});
+
+test.each(PREVIOUS_FORMAT)("an unfinalized cluster of $version gets its format", async release => {
+  const { cluster } = await startCluster(TOO_OLD_RELEASE!);
+  const { server: released } = await programsOf(release);
+  await restartAll(cluster, released);
+  const { rollTo, stopAndCheck, stopUnderLoad } = await startLoad(cluster);
+
+  // The format is the leader's, even if a follower would write a newer format.
+  const follower = await cluster.follower();
+  expect(await stopUnderLoad(follower)).toBe(0);
+  follower.start(PROGRAMS.server);
+  await cluster.ready();
+  expect(await formatOf(follower)).toBe(TOO_OLD_RELEASE!.format);
+
+  await rollTo(PROGRAMS.server);
+  expect(await formatOf(follower)).toBe(release.format);
+  if (!IS_BRIEF) await rollTo(released);
+  await stopAndCheck();
+});
 
 /** Replaces the cluster with a copy that this version has saved and restored. */
 async function restore(cluster: Cluster): Promise<void> {

@@ -70,6 +70,7 @@ export const RARE = {
   "a node joined before it was added": "it waits until a member knows it",
   "a later version was refused": "a node with an incompatible version is refused, and downgraded",
   "a new cluster opened the newest format": "its first leader finds all members upgraded",
+  "a leader moved the log to the base format": "the previous release had kept an older format",
   "an upgraded cluster kept its format":
     "all members run the current release, and nobody finalizes",
   "a member was rolled back": "it returns to the stand-in for the previous release",

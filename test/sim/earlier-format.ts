@@ -1,7 +1,15 @@
-/** A cluster can stay on any format from the base format on, so the seeds cover each of them. */
+/** The stand-in for the previous release, whose clusters may have stayed on an earlier format. */
 import { randomStream } from "../../src/base/random.js";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../src/state/index.js";
+import type { ReplicaCore } from "../../src/replica/kernel/core.js";
+import { ENTRY_FORMAT, PREVIOUS_BASE_FORMAT } from "../../src/state/index.js";
 
-/** The newest format of the release from which a seed's cluster is upgraded. */
+/** The format from which a seed's cluster is upgraded. */
 export const earlierFormat = (seed: number): number =>
-  BASE_ENTRY_FORMAT + randomStream(seed, "earlier format").below(ENTRY_FORMAT - BASE_ENTRY_FORMAT);
+  PREVIOUS_BASE_FORMAT +
+  randomStream(seed, "earlier format").below(ENTRY_FORMAT - PREVIOUS_BASE_FORMAT);
+
+/** Makes a leader keep the log's format, as the previous release does, and start on `format`. */
+export function keepFormat(core: ReplicaCore, format: number): void {
+  const get = (): number => Math.max(core.machine.entryFormat, format);
+  Object.defineProperty(core.formats, "next", { get });
+}

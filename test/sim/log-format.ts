@@ -4,6 +4,7 @@
  *
  * That entry needs a cause, which is either the first leader of a new cluster or an attempt to
  * finalize that has not failed. Every member must have run this release since the cause began.
+ * A leader of this release moves an older log to the base format, and the previous release does not.
  */
 import type { LogMember } from "../../src/log/port/index.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
@@ -27,8 +28,10 @@ export class LogFormat {
   /** The term of the first committed entry that has a format. */
   #firstTerm: number | null = null;
   #index = 0;
-  #format = BASE_ENTRY_FORMAT;
-  /** The format that a stand-in for an earlier release reports. */
+  #format = 0;
+  /** Whether a leader of this release has appended an entry. */
+  #hasUpgradedLeader = false;
+  /** The format with which the previous release starts the log. */
   previous = BASE_ENTRY_FORMAT;
   /** Called when a leader has appended the first entry of the newest format. */
   onOpened: (leader: string) => void = () => {};
@@ -47,8 +50,15 @@ export class LogFormat {
   }
 
   appended(leader: string, term: number, payload: Uint8Array, members: readonly LogMember[]): void {
-    if (this.isNewest || this.#openings.has(term) || this.#formatOf(payload) < ENTRY_FORMAT) return;
+    if (this.isNewest || this.#openings.has(term)) return;
     const { nodes, truth } = this.#cluster;
+    const format = this.#formatOf(payload);
+    if (this.#cluster.node(leader).isUpgraded) {
+      this.#hasUpgradedLeader = true;
+      if (format < BASE_ENTRY_FORMAT)
+        truth.fail(`the upgraded leader ${leader} writes format ${format}`);
+    }
+    if (format < ENTRY_FORMAT) return;
     const isNew = (this.#firstTerm ?? term) === term;
     const pending = this.#attempts.filter(({ failure }) => failure === null);
     const causes = isNew ? [{ beganMs: 0, failure: null }] : pending;
@@ -77,9 +87,11 @@ export class LogFormat {
     const format = this.#formatOf(payload);
     if (format < this.#format)
       this.#cluster.truth.fail(`the log returns from format ${this.#format} to ${format}`);
-    const isBetween = format > this.#format && format < ENTRY_FORMAT;
-    if (isBetween && (format !== this.previous || term !== this.#firstTerm))
+    const isBase = format === BASE_ENTRY_FORMAT && this.#hasUpgradedLeader;
+    if (format !== this.previous && format !== ENTRY_FORMAT && !isBase)
       this.#cluster.truth.fail(`the log changes to format ${format} unasked`);
+    if (isBase && this.#format !== 0 && this.#format < format)
+      sometimes("a leader moved the log to the base format");
     this.#format = format;
     if (!this.isNewest && [...this.#openings.keys()].some(opened => opened < term)) {
       sometimes("a new format was lost with its leader");

@@ -17,13 +17,15 @@ import {
   type ReplicaOptions,
   recordsInMemory,
 } from "../../src/replica/index.js";
+import type { ReplicaCore } from "../../src/replica/kernel/core.js";
 import { nodeBytes, nodeChecksum } from "../../src/server/ports/index.js";
-import { CommandFailure, StateMachine } from "../../src/state/index.js";
+import { BASE_ENTRY_FORMAT, CommandFailure, StateMachine } from "../../src/state/index.js";
 import { quickSecrets } from "../../src/testing/secrets.js";
 import { ADMIN_TOKEN, CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "./client-endpoints.js";
 import type { SimCluster } from "./cluster.js";
 import { applyMs } from "./computing.js";
 import { sometimes } from "./coverage.js";
+import { keepFormat } from "./earlier-format.js";
 import { ETCD_PORT } from "./etcd-endpoint.js";
 import { checkingFingerprints, isAlarm } from "./fingerprints.js";
 import { networkOf, type Taps } from "./framing.js";
@@ -294,6 +296,7 @@ export class SimNode {
       skipCommands: this.#skipCommands,
       skipRecords: this.isForgetful ? recordsInMemory() : this.#skipRecords,
     });
+    if (this.isOld) keepFormat(replica.internals as ReplicaCore, this.#cluster.format.previous);
     this.#replica = replica;
     this.#limitsInUse = { logLimits, replicaLimits: replica.internals.limits };
     replica.start(failure => {
@@ -312,7 +315,7 @@ export class SimNode {
   #replicaSettings(): Partial<ReplicaOptions> {
     return {
       limits: { ...this.limits.replicaLimits, ...this.preference.limits },
-      ...(this.isOld ? { newestFormat: this.#cluster.format.previous } : {}),
+      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
       electionTimeoutMs: this.timing.electionTimeoutMs,
       isPreferredLeader: this.preference.isPreferred,
       onInfo: message => this.onInfo(message),

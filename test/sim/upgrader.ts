@@ -1,6 +1,6 @@
 /**
  * An administrator who upgrades the nodes one by one, rolls some of them back, and tries to
- * finalize at any moment. A stand-in plays an earlier release, and reports an earlier format.
+ * finalize at any moment. A stand-in plays the previous release (earlier-format.ts).
  */
 import { randomStream, type SeededRandom } from "../../src/base/random.js";
 import type { SimCluster } from "./cluster.js";
@@ -34,7 +34,7 @@ export class Upgrader {
     if (this.upgrade === "none") return;
     const { format } = cluster;
     format.previous = earlierFormat(cluster.seed);
-    cluster.note(`the previous release has format ${format.previous}`);
+    cluster.note(`the previous release writes format ${format.previous}`);
     cluster.equip(node => {
       node.isOld = !format.hasEntries || (!format.isNewest && random.below(2) === 0);
     });

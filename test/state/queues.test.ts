@@ -2,7 +2,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
-  BASE_ENTRY_FORMAT,
   type Command,
   type CommandResult,
   claimedItems,
@@ -12,6 +11,7 @@ import {
   listWorkQueues,
   nextDeadlineMs,
   nextInSequence,
+  PREVIOUS_BASE_FORMAT,
   type QueueSettings,
   readKey,
   readSequences,
@@ -252,7 +252,7 @@ class Pair {
 test("items are claimed and settled as in the reference model, on both formats and after restores", () => {
   fc.assert(
     fc.property(fc.array(act, { minLength: 10, maxLength: 80 }), fc.nat(30), (acts, finalizeAt) => {
-      const pair = new Pair(BASE_ENTRY_FORMAT);
+      const pair = new Pair(PREVIOUS_BASE_FORMAT);
       for (const [at, act] of acts.entries()) {
         if (at === finalizeAt) pair.use(ENTRY_FORMAT);
         pair.run(act);

@@ -28,7 +28,7 @@ const FORMAT_ARGUMENT = new Map([
   ["upgrade", 0],
 ]);
 /** These constants state which formats the program reads and writes. They are not rules. */
-const RANGE = /^(ENTRY|BASE_ENTRY|FIRST_ENTRY)_FORMAT$/;
+const RANGE = /^(ENTRY|BASE_ENTRY|PREVIOUS_BASE|FIRST_ENTRY)_FORMAT$/;
 
 const nodeAt = (node: SyntaxNode, field: string) => node[field] as SyntaxNode | null | undefined;
 
@@ -122,8 +122,8 @@ describe("the table of rules", () => {
     expect(ENTRY_FORMAT, "see src/state/kernel/command/number.ts").toBe(newest);
   });
 
-  test("never opens a format after 8 unasked, which would end a rollback", () => {
-    expect(BASE_ENTRY_FORMAT).toBe(8);
+  test("makes the newest format, and no other, wait for finalizing", () => {
+    expect(BASE_ENTRY_FORMAT, "see src/state/README.md").toBe(ENTRY_FORMAT - 1);
   });
 
   test("matches the descriptions of the formats for operators", () => {

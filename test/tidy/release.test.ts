@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { moveTo, recordingsOf } from "../../scripts/release/checkout.js";
 import { opened, released } from "../../scripts/release/edits.js";
-import { FORMATS, releasesOf, withUpgradeTable } from "../../scripts/release/history.js";
+import { FORMATS, releasesOf } from "../../scripts/release/history.js";
 import {
   changedPaths,
   isDevelopment,
@@ -15,11 +15,10 @@ import {
   withVersion,
 } from "../../scripts/release/versions.js";
 import { ENTRY_FORMAT } from "../../src/state/index.js";
-import { filesLike, PATHS, ROOT, read } from "./repository.js";
+import { filesLike, PATHS, read } from "./repository.js";
 
 const FILES = new Map(filesLike(/(?<!\.br|\.gz|\.png)$/).map(({ path, text }) => [path, text]));
 const VERSION = versionOf(FILES);
-const UPGRADES = "docs/operating/upgrades.md";
 const DATE = "2030-01-02";
 
 describe("the version", () => {
@@ -38,24 +37,16 @@ describe("the version", () => {
   });
 
   test("has recorded data once it is released, as every earlier release has", () => {
-    const listed: string[] = read("docs/CHANGELOG.md").match(/(?<=^## )\d.*/gm) ?? [];
-    expect(listed[0]).toBe(releaseOf(VERSION));
-    const neverRecorded = /\/(0\.1\.0\.backup|0\.[1238]\.0\.entries|0\.[1-8]\.0\.\w+\.logs)/;
+    const listed = releasesOf(FILES);
+    expect(listed[0]?.version).toBe(releaseOf(VERSION));
+    const neverRecorded = /\/(0\.1\.0\.backup|0\.[123]\.0\.entries|0\.[1-7]\.0\.\w+\.logs)/;
     const expected = listed
+      .map(({ version, format }, at) => recordingsOf(version, format !== listed[at + 1]?.format))
       .slice(isDevelopment(VERSION) ? 1 : 0)
-      .flatMap(recordingsOf)
+      .flat()
       .filter(path => !neverRecorded.test(path));
     expect(PATHS.filter(path => path.startsWith("test/compat/releases/"))).toEqual(expected.sort());
   });
-});
-
-test("the table of upgrades and rollbacks agrees with the changelog and the log formats", () => {
-  const expected = withUpgradeTable(FILES);
-  for (const path of changedPaths(FILES, expected)) {
-    if (process.env.REWRITE === "1") writeFileSync(join(ROOT, path), expected.get(path) ?? "");
-    else expect(read(path), "run this test with REWRITE=1").toBe(expected.get(path));
-  }
-  expect(read(UPGRADES)).toContain("| 0.7.0 | 8 | 0.6.0 | – | 0.6.0 |\n");
 });
 
 describe("the release script", () => {
@@ -84,8 +75,8 @@ describe("the release script", () => {
     return git("rev-parse", "--short=8", "HEAD");
   }
 
-  async function record(release: string): Promise<void> {
-    for (const path of recordingsOf(release)) write(path, "data");
+  async function record(release: string, addsFormat: boolean): Promise<void> {
+    for (const path of recordingsOf(release, addsFormat)) write(path, "data");
   }
 
   function addRule(): void {
@@ -133,7 +124,9 @@ describe("the release script", () => {
     expect(text("clients/python/pyproject.toml")).toContain('version = "90.99.0"');
     for (const pom of ["clients/java/pom.xml", "clients/java/holdfast-client/pom.xml"])
       expect(text(pom)).toContain("<version>90.99.0</version>");
-    expect(text("docs/CHANGELOG.md")).toMatch(/## 90\.99\.0\n\nReleased on \d{4}-\d\d-\d\d\. /);
+    expect(text("docs/CHANGELOG.md")).toMatch(
+      /## 90\.99\.0\n\nReleased on \d{4}-\d\d-\d\d\.\n\n### Upgrade steps\n/,
+    );
     const hash = commit();
 
     await moveTo(root, "90.100.0-dev", record);
@@ -144,6 +137,7 @@ describe("the release script", () => {
       { version: "90.99.0", format: ENTRY_FORMAT, commit: hash },
     ]);
     expect(text(FORMATS)).toBe(formats);
+    expect(git("ls-files", "*.entries.gz", "*.logs.br")).toBe("");
     expect(git("diff", "--name-only", "HEAD~", "--", "src/state")).toBe("");
     expect(git("ls-files", "--others")).toBe("");
   });
@@ -153,12 +147,13 @@ describe("the release script", () => {
     addRule();
     await moveThrough("90.99.0", "90.100.0-dev");
     expect(text(FORMATS)).toContain(`// Format ${NEXT} (90.99.0)`);
+    expect(git("ls-files", "*.entries.gz")).toBe("test/compat/releases/90.99.0.entries.gz");
     expect(text(RULES)).toBe(`${pinned}${NEXT} novelty\n`);
-    const rows = text(UPGRADES).match(/^\| 90\.(99|100).*/gm);
-    expect(rows?.map(row => row.split(/ ?\| ?/).slice(1, -1))).toEqual([
-      ["90.100.0", `${NEXT}`, expect.stringMatching(/ 90.99.0$/), "90.99.0", expect.any(String)],
-      ["90.99.0", `${NEXT}`, expect.any(String), "–", expect.stringMatching(/ 90.98.0$/)],
-    ]);
+    expect(
+      releases()
+        .map(({ format }) => format)
+        .slice(0, 3),
+    ).toEqual([NEXT, NEXT, ENTRY_FORMAT]);
   });
 
   test("makes a patch release, also from a version that was opened as a minor release", async () => {
@@ -166,7 +161,6 @@ describe("the release script", () => {
     expect(releases().slice(0, 3)).toMatchObject(
       ["90.98.2", "90.98.1", "90.98.0"].map(version => ({ version, format: ENTRY_FORMAT })),
     );
-    expect(text(UPGRADES)).toContain("## Upgrading to 90.98.1\n");
     expect(git("grep", "--count", "-E", "90\\.?99\\.?0\\b|^## 90.98.1", "--", "*.md")).toBe(
       "docs/CHANGELOG.md:1",
     );
@@ -208,7 +202,7 @@ describe("the release script", () => {
   });
 
   test.each([
-    [UPGRADES, "does not contain"],
+    ["docs/CHANGELOG.md", "does not contain"],
     ["test/compat/releases/90.99.0.json.gz", "already exists"],
   ])("changes nothing if %s is unexpected", async (path, problem) => {
     write(path, "unexpected");
@@ -218,7 +212,8 @@ describe("the release script", () => {
   });
 
   test("restores the checkout if the recording fails", async () => {
-    const failing = (release: string) => record(release).then(() => Promise.reject(Error("full")));
+    const failing = (release: string) =>
+      record(release, false).then(() => Promise.reject(Error("full")));
     await expect(moveTo(root, "90.99.0", failing)).rejects.toThrow("full");
     expect(git("status", "--porcelain")).toBe("");
   });

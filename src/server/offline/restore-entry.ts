@@ -37,7 +37,7 @@ export interface RestoreEntryOptions {
   readonly wallMs?: number;
   /**
    * The lowest log format of the restored cluster. A state in a newer format keeps its format, so
-   * the default neither ends nor reopens a rollback.
+   * the default neither ends nor reopens a rollback to the previous release.
    */
   readonly format?: number;
 }

@@ -9,40 +9,7 @@ interface FormatRelease {
 }
 
 export const FORMAT_RELEASES: readonly FormatRelease[] = [
-  { format: 8, release: "0.7.0", enables: [] },
-  {
-    format: 9,
-    release: "0.9.0",
-    enables: [
-      "Retried and returned items of a queue's groups take turns with other items.",
-      "Queues can have tenants.",
-    ],
-  },
-  {
-    format: 10,
-    release: "0.10.0",
-    enables: [
-      "Queue items can be found, cancelled and replaced by their dedupe keys.",
-      "Dead items can expire.",
-      "Queues can have priorities.",
-    ],
-  },
-  {
-    format: 11,
-    release: "0.11.0",
-    enables: [
-      "Queue items can be debounced with the dedupe mode latest.",
-      "A purge can delete only the waiting items of a queue.",
-    ],
-  },
-  {
-    format: 12,
-    release: "0.12.0",
-    enables: [
-      "A write that was rejected for a revoked token succeeds when resent with a new one.",
-      "With blockOnDead, a new value of a dead item runs before the rest of its group.",
-    ],
-  },
+  { format: 12, release: "0.12.0", enables: [] },
   {
     format: 13,
     release: "0.13.0",

@@ -137,8 +137,6 @@ export const SINCE = {
   purgeDelayed: 5,
   /** Every member answers a restarted node's request for the history of findings. */
   historyTransfer: 5,
-  /** A leader serves only after a majority has confirmed its history of skipped commands. */
-  confirmedLeader: 5,
 
   // Format 6 (0.5.0)
 

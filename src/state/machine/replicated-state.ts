@@ -39,7 +39,7 @@ import { SequenceKeys } from "../features/queues/sequences/keys.js";
 import { Sequences } from "../features/queues/sequences/sequences.js";
 import { WorkQueues } from "../features/queues/work-queues.js";
 import { ApplyContext } from "../kernel/apply-context.js";
-import { BASE_ENTRY_FORMAT, FIRST_ENTRY_FORMAT } from "../kernel/command/number.js";
+import { FIRST_ENTRY_FORMAT } from "../kernel/command/number.js";
 import { SINCE } from "../kernel/formats.js";
 import { raised, rememberedForDay, type StateLimits } from "../kernel/limits.js";
 import { SnapshotQueue } from "../kernel/snapshot-queue.js";
@@ -147,7 +147,7 @@ export class ReplicatedState {
    * release, but that release's entries carry a time.
    */
   get isEmpty(): boolean {
-    return this.entryFormat < BASE_ENTRY_FORMAT && this.wallTimeMs === 0;
+    return this.entryFormat === FIRST_ENTRY_FORMAT && this.wallTimeMs === 0;
   }
 
   /**

@@ -1,12 +1,13 @@
 /** The messages about a queue that many tenants share, while one problem is already open. */
 import type { Item } from "holdfast-client";
 import { expect, test } from "vitest";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../src/state/index.js";
+import { SINCE } from "../../../src/state/index.js";
+import { writeFormat } from "../../replica/older-format.js";
 import { MINUTE, Rig } from "./rig.js";
 
 /** The value of an item says what its handler does. */
-async function begin(maxAttempts: number, newestFormat = ENTRY_FORMAT) {
-  const rig = new Rig(1, 1, { newestFormat });
+async function begin(maxAttempts: number) {
+  const rig = new Rig(1);
   const queue = (await rig.operator()).queue<string>("q");
   await rig.until(queue.configure({ maxAttempts, blockOnDead: false }));
   await rig.until(queue.expect({ waitMs: 3 * MINUTE }));
@@ -79,7 +80,8 @@ test("a returned item does not hide that all other items fail", async () => {
 
 test("a returned item does not hide that a throttled tenant starves the others", async () => {
   // The newer format prevents the starvation.
-  const { push, nextText } = await begin(25, BASE_ENTRY_FORMAT);
+  writeFormat(SINCE.alternatingRetries - 1);
+  const { push, nextText } = await begin(25);
   await push(1, "quota");
   await nextText();
   await push(12, "throttled");

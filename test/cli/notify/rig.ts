@@ -53,14 +53,14 @@ export class Rig {
   readonly #seed: number;
   #clients = 0;
 
-  constructor(nodes: number, seed = 1, more: { readonly newestFormat?: number } = {}) {
+  constructor(nodes: number, seed = 1) {
     this.#seed = seed;
     const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
     const onFatal = (message: string): never => {
       throw new Error(message);
     };
     const environment = { loop: this.loop, network: this.#network, seed, names, onFatal };
-    this.nodes = names.map(name => new TestNode(name, { ...environment, ...more }));
+    this.nodes = names.map(name => new TestNode(name, environment));
     for (const node of this.nodes) node.start();
     onTestFinished(() => this.#driver.stop(new Error("the test is over")));
   }

@@ -1,7 +1,8 @@
 /** The routine procedures of docs/operating, under busy programs. See README.md. */
 import { join } from "node:path";
 import { describe, expect, test, vi } from "vitest";
-import { PEER_RELEASES, RELEASES } from "../../../scripts/test/peer-releases.js";
+import type { Release } from "../../../scripts/release/history.js";
+import { RELEASES, TOO_OLD_RELEASE } from "../../../scripts/test/peer-releases.js";
 import { programsOf } from "../../compat/released.js";
 import { holdfast } from "../cli/holdfast.js";
 import { endedAsRemoved } from "../harness/members.js";
@@ -23,11 +24,11 @@ const setPassword = ({ site }: Installation, password: string) =>
   site.run(["user", "password", "app"], { input: password });
 
 /** Restarts one node at a time, the leader last. */
-async function restartNodes({ site, fleet }: Installation): Promise<void> {
+async function restartNodes({ site, fleet }: Installation, server?: string): Promise<void> {
   for (const node of await site.leaderLast()) {
     expect(await node.stop()).toBe(0);
     await fleet.keepsWorking();
-    await site.startNode(node);
+    await site.startNode(node, server);
     await fleet.keepsWorking();
   }
 }
@@ -188,14 +189,24 @@ test("each node saves a backup with every acknowledged write", async () => {
   await app.fleet.finish();
 });
 
-test("before finalizing, a token is rotated with a restart of the programs", async () => {
+const [CURRENT, PREVIOUS] = RELEASES as [Release, Release];
+
+/** Starts a cluster of the previous release, which has kept the format of `creator`. */
+async function installPrevious(start: typeof install, creator: Release): Promise<Installation> {
+  const app = await start((await programsOf(creator)).server);
+  const { server } = await programsOf(PREVIOUS);
+  const { nodes } = app.site;
+  await Promise.all(nodes.map(node => node.stop()));
+  await Promise.all(nodes.map(node => app.site.startNode(node, server)));
+  expect(await app.site.run(["upgrade", "status"])).toMatchObject({ format: creator.format });
+  return app;
+}
+
+test("on format 11, a token is rotated with a restart of the programs", async () => {
   // Format 11 is the last format that stores the rejection of a revoked token.
-  const release = PEER_RELEASES.find(({ format }) => format === 11);
-  const app = await install((await programsOf(release!)).server);
+  const app = await installPrevious(install, RELEASES.find(({ format }) => format === 11)!);
   const old = await app.giveToken();
   await app.startFleet();
-  await restartNodes(app);
-  expect(await app.site.run(["upgrade", "status"])).toMatchObject({ format: 11, isPending: true });
 
   await app.giveToken();
   await app.restartFleet();
@@ -204,22 +215,26 @@ test("before finalizing, a token is rotated with a restart of the programs", asy
 });
 
 describe("programs with the previous release's client libraries", () => {
-  const [current, previous] = RELEASES;
-  const installReleased = installations(folder => buildReleasedWorkers(previous!, folder));
+  const installReleased = installations(folder => buildReleasedWorkers(PREVIOUS, folder));
 
-  test("keep running through a rolling upgrade and through finalizing", async () => {
-    const app = await installReleased((await programsOf(previous!)).server);
-    const upgradeStatus = () => app.site.run(["upgrade", "status"]);
-    await app.giveToken();
-    await app.startFleet();
-    await restartNodes(app);
-    expect(await upgradeStatus()).toMatchObject({ format: previous!.format });
+  test.each([PREVIOUS, TOO_OLD_RELEASE!])(
+    "keep running through an upgrade from format $format, a rollback and finalizing",
+    async creator => {
+      const app = await installPrevious(installReleased, creator);
+      const upgradeStatus = () => app.site.run(["upgrade", "status"]);
+      await app.giveToken();
+      await app.startFleet();
+      for (const server of [undefined, (await programsOf(PREVIOUS)).server, undefined]) {
+        await restartNodes(app, server);
+        expect(await upgradeStatus()).toMatchObject({ format: PREVIOUS.format });
+      }
 
-    await app.site.run(["upgrade", "finalize", "--yes"]);
-    expect(await upgradeStatus()).toMatchObject({ format: current!.format });
-    await app.fleet.keepsWorking();
-    // A client compares the cluster's ID only when it connects again.
-    await restartNodes(app);
-    await app.fleet.finish();
-  });
+      await app.site.run(["upgrade", "finalize", "--yes"]);
+      expect(await upgradeStatus()).toMatchObject({ format: CURRENT.format });
+      await app.fleet.keepsWorking();
+      // A client compares the cluster's ID only when it connects again.
+      await restartNodes(app);
+      await app.fleet.finish();
+    },
+  );
 });

@@ -108,9 +108,9 @@ export class SecuredCluster {
     ]);
   }
 
-  /** Starts a node with the build under test, and waits until it is ready. */
-  async startNode(node: Node): Promise<void> {
-    node.start(this.server);
+  /** Starts a node, by default with the build under test, and waits until it is ready. */
+  async startNode(node: Node, server = this.server): Promise<void> {
+    node.start(server);
     await this.ready(node);
   }
 

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import { type NodeId, nodeId, term } from "../../../src/base/ids.js";
 import type { Leadership, LogFailure } from "../../../src/log/port/index.js";
+import { RELEASE_WAIT_MS } from "../../../src/replica/host/skipping/release-check.js";
 import type { SkipReport } from "../../../src/replica/host/skipping/reports.js";
 import { SkippedCommands } from "../../../src/replica/host/skipping/skipped-commands.js";
 import { compare } from "../../../src/replica/host/skipping/verdicts.js";
@@ -33,6 +34,7 @@ class Member {
   role = "voter";
   /** The newest entry format that its release reads. The default is that of the last release. */
   newestFormat = BASE_ENTRY_FORMAT;
+  formatDelayMs = 0;
   appliedIndex = 0;
   skipped: string[] = [];
   isUp = false;
@@ -133,7 +135,8 @@ class Member {
         const peer = cluster.all[to - 1]!;
         cluster.loop.after(1, () => {
           if (!peer.isUp) done(null);
-          else if (request[1] === RPC.entryFormat) done(Uint8Array.of(peer.newestFormat));
+          else if (request[1] === RPC.entryFormat)
+            cluster.loop.after(peer.formatDelayMs, () => done(Uint8Array.of(peer.newestFormat)));
           else peer.rpc?.received(request, done);
         });
       },
@@ -343,6 +346,8 @@ describe("a member whose state has an old entry format", () => {
     ["leader", 0, 4],
     ["follower", 1, 4],
     ["follower", 1, 3],
+    ["leader", 0, BASE_ENTRY_FORMAT - 1],
+    ["follower", 1, BASE_ENTRY_FORMAT - 1],
   ] as const)("exits as a %s beside members that are too old (%#)", (_role, leader, format) => {
     const s = new Members(format);
     const [n1, n2, n3] = s.all;
@@ -351,5 +356,30 @@ describe("a member whose state has an old entry format", () => {
     expect(s.run(s.all[leader], [n1])).toEqual(["MEMBER_TOO_OLD"]);
     expect(n1.failure?.message).toContain("n2");
     expect(n1.appliedIndex).toBe(POISON_INDEX - 1);
+  });
+
+  /** n1 leads, and the other members report their skipped commands before their releases. */
+  function leadWith(...others: Partial<Member>[]) {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, ...rest] = s.all;
+    for (const member of s.all) member.start(ABSENT);
+    for (const [at, member] of rest.entries()) Object.assign(member, others[at]);
+    return [s.run(n1, [n1])[0], n1.appliedIndex];
+  }
+  const OLD = { newestFormat: BASE_ENTRY_FORMAT - 1 };
+
+  it("does not lead before a slow minority has reported its release", () => {
+    const slow = { ...OLD, formatDelayMs: RELEASE_WAIT_MS / 2 };
+    expect(leadWith({}, slow)).toEqual(["MEMBER_TOO_OLD", POISON_INDEX - 1]);
+  });
+
+  it("does not lead before a majority has reported its release, however long that takes", () => {
+    const slow = { ...OLD, formatDelayMs: 4 * RELEASE_WAIT_MS };
+    expect(leadWith(slow, slow)).toEqual(["MEMBER_TOO_OLD", POISON_INDEX - 1]);
+  });
+
+  it("leads without a frozen member, and keeps leading if that member is too old", () => {
+    const frozen = { ...OLD, formatDelayMs: 4 * RELEASE_WAIT_MS };
+    expect(leadWith({}, frozen)).toEqual(["applied", LAST_INDEX]);
   });
 });

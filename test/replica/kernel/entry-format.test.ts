@@ -37,17 +37,8 @@ describe("a new cluster", () => {
     expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
   });
 
-  test("opens only format 9 if a member reported it before the last member started", () => {
-    const s = new MixedCluster([2], 3, 9);
-    s.down.add(3);
-    s.put();
-    s.old.clear();
-    s.down.clear();
-    expect(s.put()).toEqual([BASE_ENTRY_FORMAT, 9]);
-  });
-
-  test("does not count a late reply as consent to format 9", () => {
-    const s = new MixedCluster([2, 3], 3, 9);
+  test("does not count a late reply as consent to the newest format", () => {
+    const s = new MixedCluster([]);
     const { request } = s.log(1);
     s.log(1).request = (node, question, done) =>
       request(node, question, answer => s.loop.after(node === 3 ? 2_000 : 0, () => done(answer)));
@@ -104,7 +95,7 @@ describe("an existing cluster", () => {
     expect(s.log(1).host.idleUntilMs?.()).toBeGreaterThan(s.loop.monotonicMs());
   });
 
-  test.each([2, 7])("advances from format %i to the base format, and no further", format => {
+  test.each([2, 7, 8, 11])("advances from format %i to the base format, and no further", format => {
     const upgrade = writeFormat(format);
     const s = new MixedCluster([]);
     s.put();
@@ -117,7 +108,7 @@ describe("an existing cluster", () => {
   test.each([
     [7, BASE_ENTRY_FORMAT],
     [BASE_ENTRY_FORMAT, BASE_ENTRY_FORMAT],
-    [9, 9],
+    [11, BASE_ENTRY_FORMAT],
     [ENTRY_FORMAT, ENTRY_FORMAT],
   ])("that is restored from a backup in format %i uses format %i", (before, after) => {
     const upgrade = writeFormat(before);
@@ -154,13 +145,31 @@ test("a request that needs a newer format fails without effect, and names the re
   expect(s.code(ask())).toBe("ok");
 });
 
-test("tenants need a finalized upgrade", () => {
-  const s = MixedCluster.upgraded();
-  s.loop.advance(3_000);
-  const ask = () => s.client(2).call("queue.configuretenants", { name: "q", label: "tenant" });
-  expect(() => s.result(ask())).toThrow(/needs a newer log format .* upgrade finalize/);
-  s.result(s.client(2).call("cluster.finalize", {}));
-  expect(s.code(ask())).toBe("ok");
+describe("under a leader of the previous release that has kept format 8", () => {
+  function start() {
+    const upgrade = writeFormat(8);
+    const s = new MixedCluster([1]);
+    s.put();
+    return { s, upgrade };
+  }
+
+  test("a follower reports that format", () => {
+    const { s } = start();
+    const status = s.result(s.client(2).call("cluster.releases", {}));
+    expect(status).toMatchObject({ format: 8, isPending: true, oldestRelease: "0.12.0" });
+  });
+
+  test("a follower rejects a later feature, until an upgraded member leads", () => {
+    const { s, upgrade } = start();
+    const ask = () => s.client(2).call("queue.configuretenants", { name: "q", label: "tenant" });
+    const entries = s.logs.committed.length;
+    expect(() => s.result(ask())).toThrow(/needs a newer log format/);
+    expect(s.logs.committed).toHaveLength(entries);
+    upgrade();
+    s.logs.elect(s.log(3));
+    s.loop.advance(1_000);
+    expect(s.code(ask())).toBe("ok");
+  });
 });
 
 test("a member that is still catching up accepts the previous release's operations in full", () => {

@@ -10,11 +10,13 @@ import {
 } from "../../../src/log/index.js";
 import type { LogFailure, LogHost, ReplicatedLog } from "../../../src/log/port/index.js";
 import { createReplica, type Replica } from "../../../src/replica/index.js";
+import type { ReplicaCore } from "../../../src/replica/kernel/core.js";
 import { nodeBytes, nodeChecksum } from "../../../src/server/ports/index.js";
+import { BASE_ENTRY_FORMAT } from "../../../src/state/index.js";
 import type { MemoryDisk } from "../../../src/testing/memory-disk.js";
 import { quickSecrets } from "../../../src/testing/secrets.js";
 import { CALL_PORT, ClientEndpoints, WEBSOCKET_PORT } from "../client-endpoints.js";
-import { earlierFormat } from "../earlier-format.js";
+import { earlierFormat, keepFormat } from "../earlier-format.js";
 import { ETCD_PORT } from "../etcd-endpoint.js";
 import { checkingFingerprints, isAlarm } from "../fingerprints.js";
 import { networkOf } from "../framing.js";
@@ -151,7 +153,7 @@ export class Machine {
       random: this.#random("replica"),
       secrets: quickSecrets(this.#random("secrets")),
       version: "sim",
-      ...(this.isOld ? { newestFormat: earlierFormat(site.seed) } : {}),
+      ...(this.isOld ? { newestFormat: BASE_ENTRY_FORMAT } : {}),
       limits: site.settings.replicaLimits,
       onFatal: failure => site.stopped(this, failure),
       onWarning: message => {
@@ -159,6 +161,7 @@ export class Machine {
         if (isAlarm(message)) site.alarmed(this, message);
       },
     });
+    if (this.isOld) keepFormat(replica.internals as ReplicaCore, earlierFormat(site.seed));
     replica.start(failure => {
       if (failure !== null) return site.stopped(this, failure);
       this.replica = replica;

@@ -95,8 +95,9 @@ function askReleases(core: ReplicaCore, done: (members: MemberRelease[]) => void
     });
 }
 
+/** A format below the base format counts as the base format, because a leader may end it any time. */
 const oldestReleaseOf = (format: number): string =>
-  FORMAT_RELEASES.find(one => one.format === format)?.release ?? "unknown";
+  FORMAT_RELEASES.find(one => one.format >= format)?.release ?? "unknown";
 
 /** An outdated node could promise a rollback that has ended, so the read is linearizable. */
 export const upgradeStatus: Handler<"cluster.releases"> = call =>

@@ -42,7 +42,7 @@ export class FirstFormat {
   isAwaited(): boolean {
     const { formats, log, time } = this.#core;
     this.#isWaiting &&=
-      formats.applied === BASE_ENTRY_FORMAT &&
+      formats.applied <= BASE_ENTRY_FORMAT &&
       (this.#untilMs === null || time.nowMs() < this.#untilMs) &&
       log.status().peers.every(({ connected }) => connected);
     return this.#isWaiting;

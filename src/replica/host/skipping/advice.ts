@@ -5,7 +5,7 @@
  * member that is still running, because that member may have applied the command.
  */
 import type { LogFailure } from "../../../log/port/index.js";
-import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
+import { FORMAT_RELEASES } from "../../../state/index.js";
 import type { Verdict } from "./verdicts.js";
 
 const REPLACE = "(holdfast member remove, then add it again with an empty data directory)";
@@ -56,20 +56,18 @@ export function stateDiffers(id: string, verdict: Verdict, isInSnapshot: boolean
     isSkipped && !isInSnapshot
       ? `start this member with --skip-command=${id} added to its flags`
       : `replace this member ${REPLACE}`;
-  const advice = verdict.isCertain
-    ? `Leave the other members running, and ${remedy}`
-    : `If the command crashed ${isSkipped ? "only a minority" : "a majority"} of the members, the ` +
-      `state of this member is correct: stop ${others}, start this member again unchanged, and ` +
-      `replace ${others} once a majority is running. Otherwise ${remedy}`;
-  return { code: "STATE_DIFFERS", message: `${what}. ${advice}` };
+  // A leader serves only after a majority has confirmed its history, so its report alone is certain.
+  const message = `${what}. Leave the other members running, and ${remedy}`;
+  return { code: "STATE_DIFFERS", message };
 }
 
 export const memberTooOld = (name: string): LogFailure => ({
   code: "MEMBER_TOO_OLD",
   message:
     `the member ${name} runs a release that is too old to share a cluster with this version. ` +
-    `Upgrade every member to a release with log format ${BASE_ENTRY_FORMAT} first, or stop all ` +
-    "members and then start this version on all of them",
+    "Start this node with its previous release again, and upgrade every member to " +
+    `${FORMAT_RELEASES[0]?.release} first. Alternatively, stop all members, and then start this ` +
+    "version on all of them",
 });
 
 export const flagIgnored = (id: string): string =>

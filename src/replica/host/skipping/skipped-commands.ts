@@ -9,16 +9,12 @@
  * - There is a new leader. The log waits until the leader or a majority confirms having skipped the
  *   same commands as this member. A new decision to skip always comes with a new leader, because
  *   members must restart to skip a command. The reports are exchanged while the leader commits its
- *   first entry.
+ *   first entry. If the log is older than the base format, the leader also waits for the members'
+ *   releases (release-check.ts).
  */
 import type { Cancel, Clock } from "../../../base/ports.js";
 import type { Leadership, LogFailure, ReplicatedLog } from "../../../log/port/index.js";
-import {
-  BASE_ENTRY_FORMAT,
-  SINCE,
-  type StateMachine,
-  withoutSkipSuffix,
-} from "../../../state/index.js";
+import { BASE_ENTRY_FORMAT, type StateMachine, withoutSkipSuffix } from "../../../state/index.js";
 import {
   awaitsMembers,
   flagIgnored,
@@ -29,6 +25,7 @@ import {
   stateDiffers,
 } from "./advice.js";
 import type { RecordKind, SkipRecords } from "./records.js";
+import { ReleaseCheck } from "./release-check.js";
 import { covers, entryOf, type SkipReport } from "./reports.js";
 import { Survey, type SurveyPorts } from "./survey.js";
 import { ABSENT_AFTER_MS, compare, decide, mentioned, type Verdict } from "./verdicts.js";
@@ -69,6 +66,8 @@ export class SkippedCommands {
   #phase: "replaying" | "running" | "stopped" = "replaying";
   /** The leader under which the reports were requested. */
   #leadership: Leadership | null = null;
+  /** Null if the log had reached the base format when the leadership began. */
+  #releases: ReleaseCheck | null = null;
   #agrees = false;
   #isWaiting = false;
   #cancelRetry: Cancel = () => {};
@@ -122,11 +121,13 @@ export class SkippedCommands {
 
   leadershipChanged(): void {
     if (this.#phase !== "running") return;
-    const now = this.#ports.log.leadership();
+    const { clock, log, rpc } = this.#ports;
+    const now = log.leadership();
     if (now.term === this.#leadership?.term && now.leader === this.#leadership.leader) return;
     this.#leadership = now;
     this.#agrees = false;
     this.#survey.reset();
+    this.#releases = this.#isLogOld() ? new ReleaseCheck(rpc, clock.monotonicMs()) : null;
     if (now.leader !== null) this.#ask();
   }
 
@@ -227,37 +228,47 @@ export class SkippedCommands {
   #ask(): void {
     this.#cancelRetry();
     if (this.#phase === "stopped" || (this.#agrees && !this.#isWaiting)) return;
-    const { clock, machine } = this.#ports;
+    const { clock } = this.#ports;
     const isUrgent = this.#isWaiting || this.#onTrusted !== null;
     this.#cancelRetry = clock.after(isUrgent ? URGENT_RETRY_MS : RETRY_MS, () => this.#ask());
     this.#survey.ask();
-    // Once the log has this format, a member that is too old exits instead.
-    if (machine().entryFormat < BASE_ENTRY_FORMAT)
-      this.#survey.findTooOld(name => {
-        if (this.#phase !== "stopped") this.#exit(null, memberTooOld(name));
-      });
+    this.#releases?.ask(this.#survey.others(), tooOld => {
+      // Once the log has the base format, or is about to get it, the old member exits instead.
+      const isTooLate = !this.#isLogOld() || (this.#agrees && this.#isLeader());
+      if (tooOld === null || isTooLate) this.#evaluate();
+      else if (this.#phase !== "stopped") this.#exit(null, memberTooOld(tooOld));
+    });
     this.#evaluate();
+  }
+
+  #isLogOld(): boolean {
+    return this.#ports.machine().entryFormat < BASE_ENTRY_FORMAT;
+  }
+
+  #isLeader(): boolean {
+    return this.#leadership?.leader === this.#ports.log.status().nodeId;
+  }
+
+  #awaitsReleases(): boolean {
+    if (this.#releases === null || !this.#isLeader()) return false;
+    return !this.#releases.allowsLeading(this.#survey.others(), this.#ports.clock.monotonicMs());
   }
 
   #evaluate(): void {
     if (this.#phase === "stopped") return;
-    const { log, machine } = this.#ports;
+    const { log } = this.#ports;
     const evidence = this.#survey.evidence();
     const { own } = evidence;
     for (const id of mentioned(evidence))
       if (entryOf(id) > own.appliedIndex && !covers(own.skipped, id)) this.#undecided.add(id);
     const comparison = compare(evidence);
     if (comparison.kind === "differs") {
-      const { id } = comparison;
-      // From this entry format on, a leader serves only after a majority has confirmed the leader's
-      // history. The leader's report alone is then certain. A leader that runs 0.4.0 does not wait.
-      const isCertain =
-        comparison.verdict.isCertain || machine().entryFormat >= SINCE.confirmedLeader;
-      const verdict = { ...comparison.verdict, isCertain };
+      const { id, verdict } = comparison;
       this.#exit(id, stateDiffers(id, verdict, entryOf(id) <= log.status().snapshotIndex));
       return;
     }
-    if (comparison.kind === "agrees" && this.#leadership?.leader != null) this.#agree();
+    const hasLeader = this.#leadership?.leader != null;
+    if (comparison.kind === "agrees" && hasLeader && !this.#awaitsReleases()) this.#agree();
     if (this.#isWaiting) log.resumeApplying?.();
   }
 

@@ -3,8 +3,6 @@
  */
 import { formatNodeId, type NodeId } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
-import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
-import { READS_FORMAT } from "../../kernel/proposals/entry-format.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
 import { SKIP_REPORT, type SkipReport } from "./reports.js";
 import type { Evidence, Witness } from "./verdicts.js";
@@ -16,13 +14,13 @@ export interface SurveyPorts {
   readonly answered: () => void;
 }
 
-interface Member {
+export interface Member {
   readonly id: NodeId;
   readonly name: string;
   readonly role: string;
 }
 
-const nameOf = ({ id, name }: Omit<Member, "role">): string => name || formatNodeId(id);
+export const nameOf = ({ id, name }: Omit<Member, "role">): string => name || formatNodeId(id);
 
 export class Survey {
   readonly #ports: SurveyPorts;
@@ -45,7 +43,7 @@ export class Survey {
     const { rpc, answered } = this.#ports;
     const reports = this.#reports;
     const asked = this.#asked;
-    for (const { id } of this.#others()) {
+    for (const { id } of this.others()) {
       if (asked.has(id)) continue;
       asked.add(id);
       rpc.call(id, SKIP_REPORT, "report", report => {
@@ -55,14 +53,6 @@ export class Survey {
         if (report !== null && reports === this.#reports) answered();
       });
     }
-  }
-
-  /** Reports each member whose release is too old to share a cluster. It sends no reports. */
-  findTooOld(found: (name: string) => void): void {
-    for (const member of this.#others())
-      this.#ports.rpc.call(member.id, READS_FORMAT, "newest", format => {
-        if (format !== null && format < BASE_ENTRY_FORMAT) found(nameOf(member));
-      });
   }
 
   evidence(): Evidence {
@@ -80,7 +70,7 @@ export class Survey {
     return { own, members };
   }
 
-  #others(): readonly Member[] {
+  others(): readonly Member[] {
     const { nodeId } = this.#ports.log.status();
     return this.#members().filter(({ id }) => id !== nodeId);
   }

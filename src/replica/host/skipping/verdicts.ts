@@ -39,8 +39,6 @@ export interface Verdict {
    * got past the command yet.
    */
   readonly by: readonly string[];
-  /** False if the evidence comes from a minority, which may itself be wrong. */
-  readonly isCertain: boolean;
 }
 
 function isMajority({ members }: Evidence, some: readonly Witness[]): boolean {
@@ -54,12 +52,7 @@ const taking = ({ members }: Evidence, id: string, stance: Stance): readonly Wit
 const isLeader = ({ report }: Witness): boolean => report?.isServingLeader === true;
 
 function verdictOf(evidence: Evidence, id: string, outcome: Verdict["outcome"]): Verdict {
-  const witnesses = taking(evidence, id, outcome);
-  return {
-    outcome,
-    by: witnesses.map(one => one.name),
-    isCertain: isMajority(evidence, witnesses),
-  };
+  return { outcome, by: taking(evidence, id, outcome).map(one => one.name) };
 }
 
 /**
@@ -68,12 +61,12 @@ function verdictOf(evidence: Evidence, id: string, outcome: Verdict["outcome"]):
  */
 export function decide(evidence: Evidence, id: string, waitedMs: number): Verdict | null {
   const isOverdue = waitedMs >= CONNECT_WITHIN_MS;
-  const skip = { ...verdictOf(evidence, id, "skipped"), isCertain: true };
+  const skip = verdictOf(evidence, id, "skipped");
   const apply = verdictOf(evidence, id, "applied");
   const skipped = taking(evidence, id, "skipped");
   const applied = taking(evidence, id, "applied");
   if (isMajority(evidence, skipped)) return skip;
-  if (apply.isCertain || applied.some(isLeader)) return apply;
+  if (isMajority(evidence, applied) || applied.some(isLeader)) return apply;
   if (skipped.some(isLeader)) return skip;
 
   const answered = evidence.members.filter(({ report }) => report !== null);

@@ -2,9 +2,10 @@
  * Chooses the format in which the leader writes log entries. A node exits at an entry that it
  * cannot read, so the first entry of a format ends the rollback to the releases before that format.
  *
- * The leader therefore keeps the log's format. It opens a newer format only in a new cluster or at
- * an administrator's request, and only if all members have just reported that they read it. Once an
- * entry in that format is applied, the format is in the state, and later leaders continue with it.
+ * The leader therefore writes the base format, which the previous release reads. It opens the
+ * newest format only in a new cluster or at an administrator's request, and only if all members
+ * have just reported that they read it. Once an entry in that format is applied, the format is in
+ * the state, and later leaders continue with it.
  * See docs/internals/adr/0011-versions-of-the-log-entry-format.md.
  */
 import type { NodeId, Term } from "../../../base/ids.js";
@@ -60,8 +61,6 @@ export class EntryFormat {
    * the cluster has meanwhile run an older release, so the choice ends with the term.
    */
   #isChoosing = false;
-  /** The lowest format that a member has reported to the first leader of a new cluster. */
-  #lowest = Number.POSITIVE_INFINITY;
   #ticks = 0;
 
   constructor(ports: EntryFormatPorts) {
@@ -71,14 +70,17 @@ export class EntryFormat {
     ports.rpc.serve(READS_FORMAT, (_, respond) => respond(newest));
   }
 
-  /** The format of the leader's next entry. */
+  /** The format of the next entry that this node writes as the leader. */
   get next(): number {
-    return Math.max(this.applied, this.#opened);
+    return Math.max(this.applied, this.#opened, BASE_ENTRY_FORMAT);
   }
 
-  /** The format that the cluster uses, as far as this node has applied the log. */
+  /**
+   * The format that the cluster uses, as far as this node has applied the log. It can stay below
+   * the base format for as long as the leader runs the previous release.
+   */
   get applied(): number {
-    return Math.max(this.#ports.machine().entryFormat, BASE_ENTRY_FORMAT);
+    return this.isLogEmpty ? BASE_ENTRY_FORMAT : this.#ports.machine().entryFormat;
   }
 
   /** Whether the upgrade has yet to be finalized. A node that has no state yet does not know. */
@@ -105,6 +107,8 @@ export class EntryFormat {
     this.#term = term;
     this.#ticks = 0;
     this.#isChoosing = this.isLogEmpty;
+    if (this.applied < this.next)
+      this.#ports.note(`moving the log from format ${this.applied} to format ${this.next}`);
     if (!this.#isChoosing || !this.#ports.areMembersAlike) return;
     this.#isChoosing = false;
     this.#opened = this.newest;
@@ -134,10 +138,9 @@ export class EntryFormat {
       if (this.#term !== term || !this.#isChoosing) return;
       // A member with an older release decides the matter, even if that member is upgraded before
       // the other members have started.
-      const format = Math.min(this.#lowest, ...replies.values());
-      this.#lowest = format;
-      if (format <= BASE_ENTRY_FORMAT) this.#isChoosing = false;
-      else if (this.#without(format, replies).length === 0 && this.#append(format))
+      const { newest } = this;
+      if (Math.min(...replies.values()) <= BASE_ENTRY_FORMAT) this.#isChoosing = false;
+      else if (this.#without(newest, replies).length === 0 && this.#append(newest))
         this.#isChoosing = false;
     });
   }

@@ -11,10 +11,16 @@
 export const ENTRY_FORMAT = 13;
 
 /**
- * The format that every member must be able to read, and to which an older log advances unasked.
- * The value must never rise, because every later format waits for an administrator's request.
+ * The format before the newest. Every member must be able to read it, and a leader moves an older
+ * log to it automatically. Only the newest format waits for an administrator's request.
  */
-export const BASE_ENTRY_FORMAT = 8;
+export const BASE_ENTRY_FORMAT = 12;
+
+/**
+ * The base format of the previous release. During an upgrade, a leader of that release may still
+ * write it, but no leader writes an older format.
+ */
+export const PREVIOUS_BASE_FORMAT = 8;
 
 /**
  * The format that a new state has until its first entry is applied. The value is the format of the

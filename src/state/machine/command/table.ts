@@ -51,7 +51,7 @@ import {
   type Declared,
   onlyNodes,
 } from "../../kernel/command/declare.js";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, KEEPING_PUT } from "../../kernel/command/number.js";
+import { ENTRY_FORMAT, KEEPING_PUT, PREVIOUS_BASE_FORMAT } from "../../kernel/command/number.js";
 import type { CommandResult, Refusal } from "../../kernel/command/result.js";
 import type { InSteps } from "../../kernel/steps.js";
 import { FREE_WORK } from "../../kernel/work.js";
@@ -152,7 +152,9 @@ export function estimateWork(state: ReadonlyState, command: Command): number {
  *
  * An unsupported command is not proposed until the log uses the newer format. If the
  * command were written in an entry of the older format, all nodes would reject it without a useful
- * message. Every member can read `BASE_ENTRY_FORMAT`, even before any entry has been applied.
+ * message. The next entry has at least `PREVIOUS_BASE_FORMAT`, even if this node has no state yet.
  */
 export const newerOption = (command: Command, format: number): string | null =>
-  format >= ENTRY_FORMAT ? null : COMMAND_CODEC.newer(command, Math.max(format, BASE_ENTRY_FORMAT));
+  format >= ENTRY_FORMAT
+    ? null
+    : COMMAND_CODEC.newer(command, Math.max(format, PREVIOUS_BASE_FORMAT));

@@ -4,6 +4,7 @@ import { nodeId } from "../../../../src/base/ids.js";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../../src/state/index.js";
 import { MixedCluster } from "../../mixed-cluster.js";
+import { writeFormat } from "../../older-format.js";
 import { RestoredCluster, restoredFrom, saved } from "../recovery/restored-cluster.js";
 
 const finalize = (s: MixedCluster, node = 2) => s.client(node).call("cluster.finalize", {});
@@ -50,8 +51,8 @@ test("the status lists the members' releases, and the way back", () => {
   s.old.add(1);
   s.down.add(3);
   const { members, ...status } = statusOf(s);
-  expect(status).toMatchObject({ format: 8, isPending: true, oldestRelease: "0.7.0" });
-  expect(status.enables).toContainEqual(expect.stringMatching(/take turns/));
+  expect(status).toMatchObject({ format: 12, isPending: true, oldestRelease: "0.12.0" });
+  expect(status.enables).toContainEqual(expect.stringMatching(/waits for its dead item/));
   expect(members.map(({ name, version, newestFormat }) => [name, version, newestFormat])).toEqual([
     ["n1", "0.0.0", BASE_ENTRY_FORMAT],
     ["n2", "0.0.0", ENTRY_FORMAT],
@@ -89,23 +90,20 @@ test.each([1, 2])("finalizing through node %i is audited, and can be repeated", 
   expect(s.audit).toMatchObject([event, event]);
 });
 
-test("a cluster on format 9 keeps it under a new leader, and lists only later features", () => {
-  const s = MixedCluster.upgraded(3, 9);
+test("a cluster on the base format keeps it under a new leader, and lists only later features", () => {
+  const s = MixedCluster.upgraded();
   s.logs.elect(s.log(2));
-  expect(s.put(2)).toEqual([9]);
+  expect(s.put(2)).toEqual([BASE_ENTRY_FORMAT]);
   const status = statusOf(s);
-  expect(status).toMatchObject({ format: 9, isPending: true, oldestRelease: "0.9.0" });
-  expect(status.enables.join()).not.toContain("tenants");
+  expect(status).toMatchObject({ format: 12, isPending: true, oldestRelease: "0.12.0" });
+  expect(status.enables.join()).not.toContain("revoked token");
 });
 
 test.each([
-  [8, 8, "ok", 8],
-  [8, 9, "INVALID_PARAMETER", 8],
-  [8, ENTRY_FORMAT, "ok", ENTRY_FORMAT],
-  [9, 8, "ok", 9],
-  [9, 9, "ok", 9],
-  [9, ENTRY_FORMAT, "ok", ENTRY_FORMAT],
-  [9, ENTRY_FORMAT + 1, "INVALID_PARAMETER", 9],
+  [BASE_ENTRY_FORMAT, BASE_ENTRY_FORMAT - 1, "ok", BASE_ENTRY_FORMAT],
+  [BASE_ENTRY_FORMAT, BASE_ENTRY_FORMAT, "ok", BASE_ENTRY_FORMAT],
+  [BASE_ENTRY_FORMAT, ENTRY_FORMAT, "ok", ENTRY_FORMAT],
+  [BASE_ENTRY_FORMAT, ENTRY_FORMAT + 1, "INVALID_PARAMETER", BASE_ENTRY_FORMAT],
   [ENTRY_FORMAT, ENTRY_FORMAT + 1, "INVALID_PARAMETER", ENTRY_FORMAT],
 ])("on format %i, finalizing to %i returns %s and leaves format %i", (from, to, code, format) => {
   const s = MixedCluster.upgraded(3, from);
@@ -113,10 +111,21 @@ test.each([
   expect(s.put().at(-1)).toBe(format);
 });
 
-test("the leader opens the format that a node of an earlier release requests", () => {
+test("under a leader that keeps an older format, finalizing to the base format changes nothing", () => {
+  writeFormat(8);
   const s = MixedCluster.upgraded();
-  s.log(1).host.onRequest(nodeId(2), Uint8Array.of(1, RPC.openFormat, 9), () => {});
-  expect(s.put()).toEqual([BASE_ENTRY_FORMAT, 9]);
+  expect(s.code(s.client(2).call("cluster.finalize", { to: 12 }))).toBe("INVALID_PARAMETER");
+  expect(s.put()).toEqual([8]);
+});
+
+test("the leader confirms the format that a node of the previous release requests", () => {
+  const s = MixedCluster.upgraded();
+  const replies: number[][] = [];
+  const request = Uint8Array.of(1, RPC.openFormat, BASE_ENTRY_FORMAT);
+  s.log(1).host.onRequest(nodeId(2), request, reply => replies.push([...reply]));
+  expect(s.put()).toEqual([BASE_ENTRY_FORMAT]);
+  // The entry is appended, and no member is missing.
+  expect(replies).toEqual([[1, 0]]);
 });
 
 test("concurrent requests both succeed, and no later entry has the older format", () => {

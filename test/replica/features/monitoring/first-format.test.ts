@@ -75,17 +75,20 @@ test("an absent member does not delay readiness, and the error names it as a pos
   s.log(3).isolated = true;
   s.loop.advance(100);
   expect([stateOf(s, 1), stateOf(s, 2)]).toEqual(["ready", "ready"]);
-  const call = s.client(2).call("queue.configuretenants", { name: "q", label: "t" });
+  const call = s
+    .client(2)
+    .call("kv.txn", { success: [{ op: "delete", prefix: "a/", locks: true }] });
   expect(() => s.result(call)).toThrow("A new cluster may be waiting for an absent member");
   s.log(3).isolated = false;
   expect([stateOf(s, 1), stateOf(s, 2)]).toEqual(["ready", "ready"]);
 });
 
-test("a member with the previous release does not delay readiness", () => {
-  const s = new MixedCluster([3], 3, ENTRY_FORMAT - 1);
+test("a member with the previous release delays readiness by at most 3 s", () => {
+  const s = new MixedCluster([3]);
   s.loop.advance(100);
+  expect(s.formats).toEqual([BASE_ENTRY_FORMAT]);
+  s.loop.advance(3_000);
   expect(states(s)).toEqual(READY);
-  expect(s.formats).toEqual([ENTRY_FORMAT - 1]);
 });
 
 test("a member that starts with a log in the base format does not wait", () => {

@@ -1,9 +1,10 @@
 /** In every situation of `outcomes.tsv`, a queue does as well as under the better of two releases. */
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../../src/state/index.js";
-import { startOnFormat } from "../../../../src/testing/cluster.js";
+import { ENTRY_FORMAT, PREVIOUS_BASE_FORMAT } from "../../../../src/state/index.js";
+import { startTestCluster } from "../../../../src/testing/cluster.js";
 import { variations } from "../../../effort.js";
+import { writeFormat } from "../../older-format.js";
 import { type Outcome, outcomeOf } from "./outcome-run.js";
 
 const rows = readFileSync(new URL("outcomes.tsv", import.meta.url), "utf8")
@@ -30,7 +31,7 @@ function boundsOf(cause: string, before: Outcome, last: Outcome) {
 
 // The formats differ only in the retries of groups.
 const cells = rows.flatMap(row =>
-  (row[3] === "yes" ? [BASE_ENTRY_FORMAT, ENTRY_FORMAT] : [ENTRY_FORMAT]).map(format => [
+  (row[3] === "yes" ? [PREVIOUS_BASE_FORMAT, ENTRY_FORMAT] : [ENTRY_FORMAT]).map(format => [
     String(format),
     ...row,
   ]),
@@ -39,7 +40,8 @@ const cells = rows.flatMap(row =>
 test.each(variations(cells, 7))(
   "format %s, %s: %s attempts, handlers of %s s, groups: %s, concurrency %s",
   async (format, cause, attempts, handlerS, groups, concurrency, before, last, named, newer) => {
-    const t = await startOnFormat(Number(format), { nodes: 1 });
+    if (Number(format) < ENTRY_FORMAT) writeFormat(Number(format));
+    const t = await startTestCluster({ nodes: 1 });
     onTestFinished(() => t.close());
     const outcome = await outcomeOf(t, {
       cause,
