@@ -6,24 +6,13 @@ import { addressOf, CONTENTS, isInHandbook } from "./addresses.js";
 import { chaptersOf, layOut } from "./layout.js";
 import { collectPages } from "./pages.js";
 
-/** These pages describe earlier releases, so the search ranks them last. */
-const HISTORY = ["docs/CHANGELOG.md", "docs/operating/older-upgrades.md"];
+/** This page describes earlier releases, so the search ranks it last. */
+const HISTORY = "docs/CHANGELOG.md";
 /** Most readers need the introductions, whose words also occur on pages for special situations. */
 const WEIGHTS = [
   { pages: /^README|^docs\/(getting-started|concepts)\//, weight: 1.2 },
   { pages: /migrating-|from-zookeeper|redlock|reference\/etcd/, weight: 0.75 },
 ];
-
-/**
- * Returns the number of passages at the start of a page that describe the current release. The
- * upgrade guide ends with the notes of each release, of which only the first are current.
- * @param {{ path: string, passages: readonly import("./markdown.js").Passage[] }} page
- */
-function currentPassages({ path, passages }) {
-  if (HISTORY.includes(path)) return 0;
-  const [, previous] = passages.filter(({ title }) => /^Upgrading to \d/.test(title));
-  return previous === undefined ? passages.length : passages.indexOf(previous);
-}
 
 /**
  * Returns the script, and the licences of the libraries in it.
@@ -66,13 +55,13 @@ export async function buildSite(root, { hasWebUi }) {
   const passages = pages
     .filter(({ path }) => path !== CONTENTS && !isInHandbook(path))
     .flatMap(page =>
-      page.passages.map(({ anchor, title, text }, at) => ({
+      page.passages.map(({ anchor, title, text }) => ({
         link: `${page.address}#${anchor}`,
         page: page.title,
         title,
         text: text.trim(),
         weight: WEIGHTS.find(({ pages }) => pages.test(page.path))?.weight,
-        ...(at >= currentPassages(page) && { isHistory: true }),
+        ...(page.path === HISTORY && { isHistory: true }),
       })),
     );
   const colours = /^:root \{.*?^\}\n/ms.exec(read("src/ui/page.css"))?.[0] ?? "";

@@ -47,24 +47,13 @@ describe("the manual's search", () => {
     expect((await answerTo("docs/guides/queues.html")).text).not.toContain('class="handbook"');
   });
 
-  test("treats the upgrade notes of only the newest release as current", async () => {
-    const { version } = readJson("package.json") as { version: string };
-    const named = (await passages())
-      .filter(({ link, isHistory }) => link.startsWith("operating/upgrades.") && !isHistory)
-      .flatMap(({ title }) => title.match(/\d+\.\d+\.\d+/) ?? []);
-    expect([...new Set(named)]).toEqual([version.replace("-dev", "")]);
+  test("ranks the changelog after all current passages", async () => {
+    const matches = (await indexPassages(await passages()))("queues");
+    const current = matches.filter(({ isHistory }) => !isHistory);
+    expect(matches.findIndex(({ link }) => link.startsWith("changelog."))).toBeGreaterThanOrEqual(
+      current.length,
+    );
   });
-
-  test.each(["changelog.", "operating/older-upgrades.", "operating/upgrades.html#queues-in-090"])(
-    "ranks %s after all current passages",
-    async start => {
-      const matches = (await indexPassages(await passages()))("queues");
-      const current = matches.filter(({ isHistory }) => !isHistory);
-      expect(matches.findIndex(({ link }) => link.startsWith(start))).toBeGreaterThanOrEqual(
-        current.length,
-      );
-    },
-  );
 
   test("has the answer to a question among the first three results", async () => {
     const find = await indexPassages(await passages());
@@ -158,7 +147,6 @@ describe("the manual's links", () => {
   });
 
   test.each([
-    "operating/upgrades.html#upgrading-to-080",
     "guides/tenants.html#autoscaling",
     "operating/cluster.html#machines-and-ports",
     "operating/cluster.html#5-check-the-cluster",

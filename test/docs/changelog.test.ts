@@ -6,11 +6,10 @@ const releases = read("docs/CHANGELOG.md")
   .slice(1)
   .map(text => ({ version: text.slice(0, text.indexOf("\n")), text }));
 
-test("each release after the first links to its section of the upgrade guide", () => {
-  const unlinked = releases.slice(0, -1).filter(({ version, text }) => {
-    const anchor = `upgrading-to-${version.replaceAll(".", "")}`;
-    return !text.includes(`upgrades.md#${anchor})`);
-  });
+test("each release after the first begins with its upgrade steps", () => {
+  const lacking = releases
+    .slice(0, -1)
+    .filter(({ text }) => /^### (.*)/m.exec(text)?.[1] !== "Upgrade steps");
   expect(releases.length).toBeGreaterThan(4);
-  expect(unlinked.map(({ version }) => version)).toEqual([]);
+  expect(lacking.map(({ version }) => version)).toEqual([]);
 });
