@@ -15,7 +15,7 @@ import {
   withVersion,
 } from "../../scripts/release/versions.js";
 import { ENTRY_FORMAT } from "../../src/state/index.js";
-import { filesLike, PATHS, read } from "./repository.js";
+import { filesLike, PATHS } from "./repository.js";
 
 const FILES = new Map(filesLike(/(?<!\.br|\.gz|\.png)$/).map(({ path, text }) => [path, text]));
 const VERSION = versionOf(FILES);

@@ -1,6 +1,7 @@
 /** When a member of a new cluster begins to report that it is ready. */
 import { afterEach, expect, test, vi } from "vitest";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, StateMachine } from "../../../../src/state/index.js";
+import { COMMAND_CODEC } from "../../../../src/state/machine/command/table.js";
 import type { Cluster } from "../../cluster.js";
 import { FakeCluster, FakeLog } from "../../fake-log.js";
 import { MixedCluster } from "../../mixed-cluster.js";
@@ -75,9 +76,8 @@ test("an absent member does not delay readiness, and the error names it as a pos
   s.log(3).isolated = true;
   s.loop.advance(100);
   expect([stateOf(s, 1), stateOf(s, 2)]).toEqual(["ready", "ready"]);
-  const call = s
-    .client(2)
-    .call("kv.txn", { success: [{ op: "delete", prefix: "a/", locks: true }] });
+  vi.spyOn(COMMAND_CODEC, "newer").mockReturnValue("prev");
+  const call = s.client(2).call("kv.put", { key: "k", value: "", prev: true });
   expect(() => s.result(call)).toThrow("A new cluster may be waiting for an absent member");
   s.log(3).isolated = false;
   expect([stateOf(s, 1), stateOf(s, 2)]).toEqual(["ready", "ready"]);
