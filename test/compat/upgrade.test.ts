@@ -135,9 +135,7 @@ test("a node exits beside older members, and their release still opens its data"
   expect(node.log()).toMatch(/MEMBER_TOO_OLD.*previous release again/);
   node.start(released);
   await cluster.ready();
-  expect((await node.post("/v1/kv/get", { key: "k" })).body).toMatchObject({
-    kv: { value: "kept" },
-  });
+  expect((await node.post("/v1/kv/get", { key: "k" })).body.value).toBe("kept");
   expect(await formatOf(node)).toBe(TOO_OLD_RELEASE!.format);
 
   // The remedy with downtime.
