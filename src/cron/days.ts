@@ -22,7 +22,7 @@ export const LAST = 0;
 
 export const nthWeekday = (weekday: number, nth: number): number => 7 * nth + (weekday % 7);
 
-/** Whether the fields contain `L` or `#`, which releases before 0.8.0 cannot evaluate. */
+/** Whether the fields contain `L` or `#`. */
 export const hasRelativeDays = ({ lastDay, nthWeekdays }: DayFields): boolean =>
   lastDay || nthWeekdays.from(0) !== null;
 

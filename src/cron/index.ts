@@ -1,7 +1,6 @@
 /** Cron expressions, intervals and time zones, turned into the instants at which a job is due. */
 
 export { builtInRules } from "./built-in-rules.js";
-export { hasRelativeDays } from "./days.js";
 export { firstDisagreement } from "./disagreement.js";
 export { CronError } from "./error.js";
 export { type Cron, cronWarnings, dialectAdvice, parseCron, whyAmbiguous } from "./expression.js";

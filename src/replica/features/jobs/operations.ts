@@ -16,14 +16,13 @@ import { inLog, needing, type Operations } from "../../kernel/calls/operation.js
 import { pageFor } from "../../kernel/calls/visibility.js";
 import { seeingList } from "../../kernel/permissions/operation-permissions.js";
 import { given } from "../../kernel/results/given.js";
+import { type DefineCommand, unlessAmbiguous } from "./ambiguous-schedule.js";
 import { claimRun } from "./claim.js";
 import { storedDefinition } from "./definition.js";
 import { JOB_OUTPUT_OPERATIONS } from "./output-operations.js";
 import { reportDeclaration } from "./reports.js";
 import { JOB_REQUEST_OPERATIONS } from "./request-operations.js";
-import { type DefineCommand, whenSupported } from "./schedule-support.js";
 import { jobRuns, jobStatus, MIN_DESCRIBED } from "./status.js";
-import { inLogInOrder } from "./write-order.js";
 
 const DEFAULT_LIMIT = 100;
 const DEFAULT_RUNS = 5;
@@ -46,7 +45,7 @@ const proposeDefinition = writing<"job.define">(defineCommand, (result, _call, {
 const define: Handler<"job.define"> = (call, params) => {
   const command = defineCommand(params);
   if ("code" in command) call.fail(command);
-  else whenSupported(call, command, params.cron, () => proposeDefinition(call, params));
+  else unlessAmbiguous(call, command, params.cron, () => proposeDefinition(call, params));
 };
 
 const get = reading<"job.get">(({ core }, { job, runs = DEFAULT_RUNS }) => {
@@ -89,13 +88,13 @@ const seeing = ({ job }: { readonly job: string }, permissions: Permissions) =>
 export const JOB_OPERATIONS: Operations<"job"> = {
   ...JOB_OUTPUT_OPERATIONS,
   ...JOB_REQUEST_OPERATIONS,
-  "job.define": inLogInOrder(define),
-  "job.report": inLogInOrder(reportDeclaration),
+  "job.define": inLog(define),
+  "job.report": inLog(reportDeclaration),
   "job.claim": inLog(claimRun),
   "job.get": needing(seeing, get),
   "job.list": needing(seeingList, list),
   "job.runs": needing(seeing, runs),
-  "job.pause": inLogInOrder(
+  "job.pause": inLog(
     writing<"job.pause">(
       ({ job, by = "", why = "", ifNoWorker = false, forMs }) => ({
         kind: "job.pause",
@@ -108,16 +107,14 @@ export const JOB_OPERATIONS: Operations<"job"> = {
       changed,
     ),
   ),
-  "job.resume": inLogInOrder(
-    writing<"job.resume">(({ job }) => ({ kind: "job.resume", job }), changed),
-  ),
-  "job.run": inLogInOrder(
+  "job.resume": inLog(writing<"job.resume">(({ job }) => ({ kind: "job.resume", job }), changed)),
+  "job.run": inLog(
     writing<"job.run">(
       ({ job }) => ({ kind: "job.run", job }),
       result => (result.kind === "jobStarted" ? { slot: result.slot, state: result.state } : null),
     ),
   ),
-  "job.forget": inLogInOrder(
+  "job.forget": inLog(
     writing<"job.forget">(
       ({ job }) => ({ kind: "job.forget", job }),
       result => (result.kind === "itemsChanged" ? { forgotten: result.count } : null),

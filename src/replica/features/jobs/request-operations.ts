@@ -18,13 +18,12 @@ import {
   writing,
 } from "../../kernel/calls/call.js";
 import { identityOf } from "../../kernel/calls/identity.js";
-import { needing } from "../../kernel/calls/operation.js";
+import { inLog, needing } from "../../kernel/calls/operation.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
 import { given } from "../../kernel/results/given.js";
 import { RepeatableTimes } from "./repeatable.js";
 import { timeText } from "./run-texts.js";
-import { inLogInOrder } from "./write-order.js";
 
 const shownTime = (slot: number): string =>
   isSlotTime(slot) && !isManual(slot) ? timeText(slot) : `slot ${slot}`;
@@ -127,10 +126,10 @@ const stop = writing<"job.stop">(
 );
 
 export const JOB_REQUEST_OPERATIONS = {
-  "job.request": inLogInOrder(request),
+  "job.request": inLog(request),
   "job.preview": needing<"job.preview">(
     ({ job }, permissions) => permissions.name(NEED.see, job),
     preview,
   ),
-  "job.stop": inLogInOrder(stop),
+  "job.stop": inLog(stop),
 };
