@@ -51,25 +51,3 @@ test("a member whose advertised URL does not work here is asked through the node
   await expect(status()).rejects.toThrow(/127\.0\.0\.1/);
   expect(asked.onUnreachableUrl).toHaveBeenCalledOnce();
 });
-
-test("a node of 0.2.0 cannot ask the others: the message says what to name", async () => {
-  const refusal = new HoldfastError({ code: "INVALID_PARAMETER", message: "member: unknown" });
-  const client = { call: () => Promise.reject(refusal) } as unknown as Client;
-  const member: Parameters<typeof statusFrom>[1] = {
-    id: "b",
-    name: "n2",
-    role: "voter",
-    peerUrls: [],
-    clientUrls: ["http://b:2379"],
-  };
-  vi.stubEnv("HOLDFAST_PASSWORD", "secret");
-  try {
-    const asked = statusFrom(client, member, { endpoints: "https://a:2379", timeoutMs: 1_000 });
-    await expect(asked).rejects.toMatchObject({
-      code: "UNAVAILABLE",
-      message: expect.stringContaining("add the member to --endpoints"),
-    });
-  } finally {
-    vi.unstubAllEnvs();
-  }
-});

@@ -39,17 +39,8 @@ export function mayConnect(url: string, endpoints = "", variables: Variables = p
 }
 
 async function throughNode(client: Client, member: string, timeoutMs: number) {
-  try {
-    const status = await client.call("cluster.status", { member }, { timeoutMs });
-    return status as ClusterStatus; // Node names are always text.
-  } catch (error) {
-    if (!(error instanceof HoldfastError) || error.code !== "INVALID_PARAMETER") throw error;
-    const message =
-      "the connected node runs 0.2.0 and cannot query this member; " +
-      "add the member to --endpoints";
-    const details = { isNotAsked: true };
-    throw new HoldfastError({ code: "UNAVAILABLE", message, details, cause: error });
-  }
+  const status = await client.call("cluster.status", { member }, { timeoutMs });
+  return status as ClusterStatus; // Node names are always text.
 }
 
 /**

@@ -41,9 +41,6 @@ const WHILE_WAITING: readonly string[] = [
   "NO_QUORUM",
 ];
 
-/** The errors that `promote: true` causes while any member still runs 0.2.0. */
-const NOT_UPGRADED: ReadonlySet<string> = new Set(["UNKNOWN_FIELD", "UNAVAILABLE"]);
-
 interface AddOptions extends CommonOptions {
   readonly peerUrls: readonly string[];
   readonly clientUrls?: readonly string[];
@@ -163,24 +160,6 @@ function promoted(
 }
 
 /**
- * Adds a member that the cluster promotes automatically, even if this command is interrupted. If
- * any member still runs 0.2.0, this function adds a plain learner instead, and this command has to
- * promote the learner itself.
- */
-async function addAsVoter(
-  { client }: Context,
-  member: Parameters<Client["cluster"]["add"]>[0],
-): Promise<MembersChanged> {
-  try {
-    return await client.cluster.add({ ...member, promote: true });
-  } catch (error) {
-    const isRefused = error instanceof HoldfastError && NOT_UPGRADED.has(error.code);
-    if (isRefused && error.outcome === "not-applied") return client.cluster.add(member);
-    throw error;
-  }
-}
-
-/**
  * Waits until the member is a voter. The cluster may promote the member before this command does.
  */
 async function becomesVoter(
@@ -207,10 +186,10 @@ async function addMember(context: Context, name: string, options: AddOptions): P
   const { json, print, printJson, say } = context;
   const { peerUrls, clientUrls = [], promote, standby } = options;
   const member = withScheme({ name, peerUrls }, "http");
+  // With `promote`, the cluster promotes the member even if this command is interrupted.
+  const role = promote === true ? { promote } : standby === true ? { standby } : {};
   const added = await persist(timeoutOf(options), PENDING, () =>
-    promote === true
-      ? addAsVoter(context, member)
-      : context.client.cluster.add(standby === true ? { ...member, standby } : member),
+    context.client.cluster.add({ ...member, ...role }),
   );
   const start = startLine(added.members, member, clientUrls);
   if (clientUrls.length > 0 && !start.includes(clientUrls.join(",")))

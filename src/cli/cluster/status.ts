@@ -61,10 +61,8 @@ function placeOf(member: ClusterMember, status: ClusterStatus): string {
   return member.role === "voter" ? "follower" : roleOf(member);
 }
 
-function whyUnknown({ details }: HoldfastError): string {
-  if ("nodeId" in details) return "another node's address";
-  return "isNotAsked" in details ? "unknown" : "unreachable";
-}
+const whyUnknown = ({ details }: HoldfastError): string =>
+  "nodeId" in details ? "another node's address" : "unreachable";
 
 function row({ member, endpoint, status }: MemberStatus): string[] {
   const { name } = member;
@@ -158,7 +156,7 @@ async function describeLoss(client: Client): Promise<string> {
     const says = found === undefined ? describeCluster(list) : `${found.cause} ${found.advice}`;
     return `\n\n${wrap(printable(says), terminalColumns())}`;
   } catch (error) {
-    // The node runs 0.2.0, or the user lacks permission.
+    // The user may lack permission.
     if (error instanceof HoldfastError) return "";
     throw error;
   }

@@ -8,13 +8,13 @@ import { EXIT } from "../frame/output/exit-codes.js";
 import { table, terminalColumns, textOf } from "../frame/output/table.js";
 import { wrap } from "../frame/output/terminal.js";
 import { action, clusterCommand, familyCommand } from "../frame/program.js";
-import { type Asking, type UpgradeStatus as Status, upgradeStatusOf } from "./upgraded-node.js";
 
 interface FinalizeOptions extends CommonOptions {
   readonly yes?: boolean;
   readonly to?: number;
 }
 
+type Status = WireResultOf<"cluster.releases">;
 type Finalized = WireResultOf<"cluster.finalize">;
 
 /** The node needs several seconds to give up on a frozen member, and must have time to name it. */
@@ -64,13 +64,19 @@ const nextStep = (status: Status): string =>
     ? "Once you no longer need to roll back, take a backup and run: holdfast upgrade finalize"
     : "Before you can finalize, every member must be running the new release.";
 
-const asking = ({ endpoints, timeout }: CommonOptions): Asking => ({
-  endpoints,
-  timeoutMs: timeout ?? ASKING_MEMBERS_MS,
-});
+/** A node that is not upgraded yet does not know the new format, but lists the upgraded members. */
+export async function statusOf(client: Client, timeoutMs = ASKING_MEMBERS_MS): Promise<Status> {
+  const status = await client.call("cluster.releases", {}, { timeoutMs });
+  const newestFormat = Math.max(...status.members.map(one => one.newestFormat ?? 0));
+  if (newestFormat <= status.newestFormat) return status;
+  // As soon as an upgraded member leads, it moves the cluster to this node's newest format.
+  const previous = status.members.find(one => one.newestFormat === status.newestFormat);
+  const oldestRelease = (status.isPending && previous?.version) || status.oldestRelease;
+  return { ...status, newestFormat, isPending: true, oldestRelease, enables: [] };
+}
 
 async function showStatus(context: Context, options: CommonOptions): Promise<number> {
-  const found = await upgradeStatusOf(context.client, asking(options));
+  const found = await statusOf(context.client, options.timeout);
   if (context.json) context.printJson(found);
   else if (!found.isPending) context.print(describe(found));
   else context.print(`${describe(found)}\n\n${paragraph(nextStep(found))}`);
@@ -102,20 +108,6 @@ async function confirm(found: Status): Promise<boolean> {
   return isConfirmed("Afterwards, only a backup from before this step leads back. Finalize?");
 }
 
-/** The newest format of release 0.9.0, whose nodes reject the parameter `to`. */
-const UNGUARDED_FORMAT = 9;
-
-/** Names the format, because the request may reach a newer node than the status came from. */
-async function openFormat(client: Client, to: number, timeoutMs: number): Promise<Finalized> {
-  try {
-    return await client.call("cluster.finalize", { to }, { timeoutMs });
-  } catch (error) {
-    const isOldNode = error instanceof HoldfastError && error.code === "UNKNOWN_FIELD";
-    if (!isOldNode || to !== UNGUARDED_FORMAT) throw error;
-    return client.call("cluster.finalize", {}, { timeoutMs });
-  }
-}
-
 function report(
   { json, print, printJson }: Context,
   result: Finalized,
@@ -129,7 +121,8 @@ function report(
 
 async function runFinalize(context: Context, options: FinalizeOptions): Promise<number> {
   const { client, say } = context;
-  const found = await upgradeStatusOf(client, asking(options));
+  const timeoutMs = options.timeout ?? ASKING_MEMBERS_MS;
+  const found = await statusOf(client, timeoutMs);
   const { format, newestFormat, oldestRelease } = found;
   const { to = newestFormat } = options;
   if (options.to !== undefined && format >= to)
@@ -138,7 +131,7 @@ async function runFinalize(context: Context, options: FinalizeOptions): Promise<
       { format, oldestRelease, wasPending: false },
       `Format ${to} has been reached.`,
     );
-  // The question would be pointless, and an older node cannot make these checks.
+  // The question would be pointless, and a node that is not upgraded yet checks the wrong format.
   if (to !== newestFormat) throw new HoldfastError(unexpectedFormat(to, newestFormat));
   const obstacle = found.isPending ? obstacleOf(found) : null;
   if (obstacle !== null) throw new HoldfastError(obstacle);
@@ -146,7 +139,8 @@ async function runFinalize(context: Context, options: FinalizeOptions): Promise<
     say("the upgrade was not finalized");
     return EXIT.negative;
   }
-  return report(context, await openFormat(client, to, asking(options).timeoutMs));
+  // The request names the format, because it may reach a newer node than the status came from.
+  return report(context, await client.call("cluster.finalize", { to }, { timeoutMs }));
 }
 
 function logFormat(text: string): number {
