@@ -10,15 +10,6 @@ import type { Job } from "./tables.js";
 /** Returns the exit code. */
 export type Act<Options> = (context: Context, job: string, options: Options) => Promise<number>;
 
-/** Adds the remedy if the node does not know an operation or an option, and throws the error. */
-export function explainOldNode(error: unknown): never {
-  if (!(error instanceof HoldfastError)) throw error;
-  const { code, details } = error;
-  if (code !== "UNKNOWN_OPERATION" && code !== "UNKNOWN_FIELD") throw error;
-  const message = `${error.message}; the node is too old for this command, so upgrade all nodes`;
-  throw new HoldfastError({ code, message, details, cause: error });
-}
-
 export function jobSubcommand<Options extends CommonOptions>(
   name: string,
   description: string,
@@ -27,8 +18,7 @@ export function jobSubcommand<Options extends CommonOptions>(
 ): Command {
   return action<Options>(
     clusterCommand(name, description).argument(argument),
-    ([job = ""], options) =>
-      withContext(options, context => act(context, job, options).catch(explainOldNode)),
+    ([job = ""], options) => withContext(options, context => act(context, job, options)),
   );
 }
 
@@ -39,10 +29,7 @@ export function report(context: Context, job: string, result: object, ...texts: 
   return EXIT.done;
 }
 
-/**
- * Returns null if the job is unknown, if the user's role does not permit inspecting it, or if the
- * node is older than 0.4.0.
- */
+/** Returns null if the job is unknown, or if the user's role does not permit inspecting it. */
 export const statusOf = (client: Client, job: string, runs = 0): Promise<Job | null> =>
   client.call("job.get", { job, runs }).catch((error: unknown) => {
     const code = error instanceof HoldfastError ? exitCodeOf(error) : null;

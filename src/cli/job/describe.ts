@@ -23,7 +23,7 @@ const REFRESH_AFTER_MS = 60_000;
 export const descriptionOf = ({ written, isPrivate }: JobCommand): string =>
   isPrivate ? "" : labelOf(written);
 
-/** Resolves with false if another try may succeed, for example after an upgrade. */
+/** Resolves with false if another try may succeed, for example once the cluster has room again. */
 export async function describe(
   client: Client,
   job: string,

@@ -1,6 +1,6 @@
 /** `job logs NAME` shows the command and the output of one run. */
 import { type Command, Option } from "commander";
-import { type Client, HoldfastError } from "holdfast-client";
+import type { Client } from "holdfast-client";
 import { formatDuration, LIMITS, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
@@ -48,13 +48,12 @@ const hasOutput = ({ output }: Attempt): boolean => output !== undefined && outp
 
 function whyMissing({ missing = "notStored", state, output }: Attempt): string {
   if (output === LEFT_TO_CRON) return output;
-  const older = "the worker or the cluster was older than this feature";
   const notStored =
     state === "abandoned"
-      ? `the host crashed or lost its claim first, or ${older}`
+      ? "the host crashed or lost its claim first"
       : state === "done"
-        ? `functions store only their errors, or ${older}`
-        : `the worker sent none, an overloaded node rejected it, or ${older}`;
+        ? "functions store only their errors"
+        : "the worker sent none, or an overloaded node rejected it";
   return WHY_MISSING[missing] ?? `${notStored}; see the log of that host`;
 }
 
@@ -116,7 +115,7 @@ async function showLogs(context: Context, job: string, options: LogsOptions): Pr
   const { at, failed = false } = options;
   const { definition } = await client.call("job.get", { job, runs: 0 });
   const zone = definition?.tz ?? "UTC";
-  let logs = await client.call("job.output", { job, failed }).catch(explainOldNode);
+  let logs = await client.call("job.output", { job, failed });
   if (at !== undefined)
     logs = await client.call("job.output", {
       job,
@@ -132,12 +131,6 @@ async function showLogs(context: Context, job: string, options: LogsOptions): Pr
     );
   if (!json) adviseOfFailure(context, job, logs, zone);
   return run?.attempts.some(hasOutput) ? EXIT.done : EXIT.negative;
-}
-
-function explainOldNode(error: unknown): never {
-  if (!(error instanceof HoldfastError) || error.code !== "UNKNOWN_OPERATION") throw error;
-  const message = "this node is too old to store output; upgrade all nodes of the cluster";
-  throw new HoldfastError({ code: error.code, message, cause: error, retryable: false });
 }
 
 export function logsCommand(): Command {

@@ -18,7 +18,7 @@ interface NextOptions extends CommonOptions {
 const DEFAULT_COUNT = 5;
 const MAX_COUNT = 10_000;
 
-/** A date alone means midnight UTC, as it does in 0.4.0. */
+/** A date alone means midnight UTC, regardless of `--tz`. */
 const startOf = (time: WrittenTime, zone: string): number =>
   spanOf(time, isDate(time) ? "UTC" : zone).fromMs;
 

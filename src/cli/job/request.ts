@@ -22,7 +22,7 @@ import { nameArgument } from "../frame/output/name-argument.js";
 import { printable, table } from "../frame/output/table.js";
 import { defaultAsker } from "../frame/owner.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { explainOldNode, report, statusOf } from "./control.js";
+import { report, statusOf } from "./control.js";
 import { scheduledTime } from "./scheduled-time.js";
 import { type Job, zoneOf } from "./tables.js";
 import { argumentFor, spanOf, type WrittenTime, writtenTime, zonedTime } from "./times.js";
@@ -200,8 +200,8 @@ export function requestCommand(): Command {
     const { at, from, to } = options;
     if (to !== undefined && from === undefined) return complain("--to needs --from", options);
     return withContext(options, context => {
-      if (from !== undefined) return backfill(context, job, from, options).catch(explainOldNode);
-      if (at !== undefined) return repeat(context, job, at).catch(explainOldNode);
+      if (from !== undefined) return backfill(context, job, from, options);
+      if (at !== undefined) return repeat(context, job, at);
       return runNow(context, job);
     });
   });
