@@ -36,7 +36,7 @@ const tenantsOf = ({ kind }: Subject, { affectedCount, tenantCount }: Details) =
 
 const isTenfold = (from: number, to: number): boolean => to >= FACTOR * Math.max(1, from);
 
-/** Returns the baseline after an observation. Nodes before release 0.9.0 report no `count`. */
+/** Returns the baseline after an observation. `count` is absent if the finding has no size. */
 function nextBaseline(
   baseline: Baseline | undefined,
   count: number | undefined,

@@ -1,10 +1,10 @@
 /**
  * Chooses the prefix under which a group of notifiers keeps its keys. Each team has a prefix of its
  * own, so that one permission covers its notifiers and nobody else's. Notifiers without a user use
- * a common prefix, as all notifiers did before release 0.7.0.
+ * a common prefix.
  *
  * A group that already exists under the common prefix stays there for as long as it is permitted
- * to, because older notifiers must take part in the same election. The choice depends only on the
+ * to, because its running notifiers hold their election there. The choice depends only on the
  * keys and the permissions, so all notifiers of a team agree on it. It needs no write, because a
  * notifier must also start while the cluster is full.
  */

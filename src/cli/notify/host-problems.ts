@@ -71,7 +71,6 @@ export class HostProblems {
       findings: [...this.#open.values()],
       jobs: new Map(),
       isCutOff: false,
-      hasTotals: false,
     };
     observe(progress, seen, rules);
     if (this.#delivery.isReady) {

@@ -82,8 +82,6 @@ export interface Observation {
   /** Whether the cluster has more findings than it returned, so that absence proves nothing. */
   readonly isCutOff: boolean;
   readonly jobs: ReadonlyMap<string, JobFacts>;
-  /** False if the node is too old to report the totals of its jobs. */
-  readonly hasTotals: boolean;
 }
 
 interface Problem extends Subject, Baselines {
@@ -119,7 +117,7 @@ export interface Pause {
 
 export interface Progress {
   readonly problems: Record<string, Problem>;
-  /** The failures of each job that has any. Null until the cluster has reported totals. */
+  /** The failures of each job that has any. Null until the first observation. */
   counts: Record<string, number> | null;
   /** When each finding with `mayBeRestart` appeared. The times are valid until `interrupt`. */
   restarts?: Record<string, number> | undefined;
@@ -185,7 +183,7 @@ function noteRepair(problem: Problem, { atMs, details }: FailedAttempt): void {
 /**
  * Returns the keys of the problems that a finding continues or begins. A finding about the cluster
  * is named after the cluster ID, which a restore changes, so only its code identifies its problem.
- * After a restore, release 0.7.0 has stored such a problem under both IDs.
+ * Stored progress may contain such a problem under both IDs.
  */
 function keysOf({ problems }: Progress, found: Found): string[] {
   if (found.kind !== "cluster") return [keyOf(found)];
@@ -266,7 +264,7 @@ const isAway = ({ kind, name }: Subject, listed: ReadonlyMap<string, Found>): bo
   ["member-away", "standby-away"].some(code => listed.has(keyOf({ code, kind, name })));
 
 /** Updates the counts, and returns a finding for each job that has failed since the last time. */
-function newFailures(progress: Progress, { jobs, hasTotals }: Observation): Map<string, Found> {
+function newFailures(progress: Progress, { jobs }: Observation): Map<string, Found> {
   const failed = new Map<string, Found>();
   const counts: Record<string, number> = {};
   const unlisted = new Map(Object.entries(progress.counts ?? {}));
@@ -280,8 +278,7 @@ function newFailures(progress: Progress, { jobs, hasTotals }: Observation): Map<
     failed.set(key, { ...failureOf(name), severity: "warning", details });
   }
   if (unlisted.size <= MAX_UNLISTED_COUNTS) Object.assign(counts, Object.fromEntries(unlisted));
-  // Counts that have missed some observations would report failures a second time.
-  progress.counts = hasTotals ? counts : null;
+  progress.counts = counts;
   return failed;
 }
 

@@ -2,7 +2,7 @@
  * Reports a restore once. The notifier that notices it first leaves the event to the elected
  * notifier. No notifier can be elected in the quiet time, so it then sends the event itself.
  */
-import { type CallOptions, type Client, HoldfastError } from "holdfast-client";
+import type { CallOptions, Client } from "holdfast-client";
 import { formatDuration, jumpText, restoreText, type WireResultOf } from "holdfast-protocol";
 import type { Clock, Delivery } from "./delivery.js";
 import { CLUSTER_RESTORED, type Event } from "./events.js";
@@ -35,10 +35,10 @@ export class RestoreWatch {
 
   /** Returns whether the cluster is in its quiet time. */
   async check(clusterId: string, calls: CallOptions): Promise<boolean> {
-    const { store, delivery, clock } = this.#options;
+    const { client, store, delivery, clock } = this.#options;
     if (this.#sent !== null) await store.takeBack(this.#sent, calls);
     this.#sent = null;
-    const restore = await this.#read(calls);
+    const { restore } = await client.call("recovery.get", {}, calls);
     if (restore === undefined) return false;
     const { atMs, quietForMs, sinceMs } = restore;
     if (atMs !== this.#recordedAtMs && (sinceMs < NEWS_MS || quietForMs > 0)) {
@@ -55,16 +55,6 @@ export class RestoreWatch {
         if (this.#unsent === event) this.#unsent = null;
       });
     return quietForMs > 0;
-  }
-
-  async #read(calls: CallOptions): Promise<Restore | undefined> {
-    try {
-      return (await this.#options.client.call("recovery.get", {}, calls)).restore;
-    } catch (error) {
-      // Nodes before release 0.7.0 keep no record of a restore.
-      if (error instanceof HoldfastError && error.code === "UNKNOWN_OPERATION") return undefined;
-      throw error;
-    }
   }
 }
 

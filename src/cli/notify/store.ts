@@ -21,7 +21,7 @@ const encoded = (value: unknown): string => JSON.stringify({ format: FORMAT, val
 const isDenied = (error: unknown): boolean =>
   error instanceof HoldfastError && error.code === "PERMISSION_DENIED";
 
-/** Returns whether a group has kept its keys under `prefix`. Release 0.5.0 wrote no marker. */
+/** Returns whether a group has kept its keys under `prefix`. Stored groups may lack the marker. */
 export async function isUsed(client: Client, prefix: string, calls: CallOptions): Promise<boolean> {
   for (const name of ["marker", "progress"])
     if ((await client.kv.get(`${prefix}${name}`, calls)) !== null) return true;

@@ -41,7 +41,7 @@ export interface Surveyor {
 export const unavailable = (message: string): HoldfastError =>
   new HoldfastError({ code: "UNAVAILABLE", message, retryable: true });
 
-/** Nodes of release 0.4.0 do not mask notes, and an upgrade keeps the notes as they are. */
+/** Stored notes may be unmasked, because an upgrade keeps the notes as they are. */
 const shown = (text: string, maxBytes: number): string => within(maskSecrets(text), maxBytes);
 
 /** Rejects unless the answers come from a node that has a leader. */
@@ -73,7 +73,6 @@ export async function survey(
     findings: findings.flatMap(foundOf).filter(isSelected),
     isCutOff: total > findings.length && findings.at(-1)?.severity !== "notice",
     jobs,
-    hasTotals: [...listed.values()].every(job => !job.definition || job.totals !== undefined),
   };
 }
 

@@ -24,7 +24,7 @@ export async function withUnrepeated(
     try {
       byJob.set(end.name, await lookUp(client, end, calls));
     } catch (error) {
-      // Older nodes and the jobs of `once --cron` reject the call, which affects no other job.
+      // The call fails for a job of `once --cron`, which affects no other job.
       if (!(error instanceof HoldfastError) || error.retryable) break;
     }
   }

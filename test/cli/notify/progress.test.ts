@@ -33,7 +33,7 @@ function begin(more: Partial<Rules> = {}) {
   /** Observes after a minute, and returns the events that are then delivered. */
   const look = (facts: Partial<Observation> = {}, isDelivered = true): string[] => {
     nowMs += MINUTE;
-    const nothing = { findings: [], jobs: new Map(), isCutOff: false, hasTotals: true };
+    const nothing = { findings: [], jobs: new Map(), isCutOff: false };
     const seen = { ...nothing, wallMs: nowMs, monotonicMs: nowMs, ...facts };
     observe(progress, seen, rules);
     composeMessage(progress, seen, rules);
@@ -128,9 +128,9 @@ test("a warning that becomes critical is repeated once", () => {
   expect(looks(3, { findings })).toEqual(["reminder disk-full"]);
 });
 
-test("totals that return after an old node or a hidden job report no earlier failure", () => {
-  const { look } = begin();
-  look({ hasTotals: false });
+test("the first totals, and those of a job that was hidden, report no earlier failure", () => {
+  const { look, progress } = begin();
+  Object.assign(progress(), newProgress());
   expect([look({ jobs: job(3) }), look(), look({ jobs: job(3) })].flat()).toEqual([]);
   // The job was forgotten and declared again.
   expect(look({ jobs: job(1) })).toEqual(["began run-failed"]);
@@ -280,7 +280,7 @@ test.for<[string, (number | undefined)[], number[]]>([
   ["stays small for an hour", [500, ...lasting(61, 2), 19, 20], [20]],
   ["shrinks only a little", [500, ...lasting(61, 51), 510], []],
   ["was told without a size", [undefined, 50, 499, 500], [500]],
-  ["is sometimes read from an old node", [1, undefined, 10], [10]],
+  ["sometimes has no size", [1, undefined, 10], [10]],
 ])("a problem that %s is repeated only for tenfold growth", ([, [first, ...sizes], repeated]) => {
   const { look } = begin();
   look(sized(first));
