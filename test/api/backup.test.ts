@@ -1,9 +1,7 @@
 /** `GET /v1/backup`: a whole file, as fast as it is taken, and not too many at once. */
 
-import { once } from "node:events";
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { createServer, get, type IncomingMessage } from "node:http";
-import type { AddressInfo } from "node:net";
+import { get, type IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { finished } from "node:stream/promises";
@@ -167,23 +165,6 @@ test("`backup save` warns if it may not confirm its backup", async () => {
   expect(await saveBackup(join(directory, "backup"), options)).toHaveProperty("revision");
   expect(warnings).toEqual([expect.stringMatching(/has not recorded its time: HTTP 403/)]);
   expect(completed()).toBe(0);
-});
-
-test("`backup save` does not warn about a node that records no backups", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "holdfast-older-"));
-  const older = createServer(({ method }, response) => {
-    response.writeHead(method === "GET" ? 200 : 404).end("bytes");
-  }).listen(0, "127.0.0.1");
-  onTestFinished(() => {
-    older.close();
-    rmSync(directory, { recursive: true });
-  });
-  await once(older, "listening");
-  const warnings: string[] = [];
-  const endpoints = `127.0.0.1:${(older.address() as AddressInfo).port}`;
-  const options = { endpoints, warn: warnings.push.bind(warnings) };
-  expect(await saveBackup(join(directory, "backup"), options)).toHaveProperty("sizeBytes", 5);
-  expect(warnings).toEqual([]);
 });
 
 test("a copy is released if its caller has lost the permission in the meantime", async () => {

@@ -25,7 +25,7 @@ async function serve(listener: RequestListener, host = "127.0.0.1", port = 0): P
 }
 
 const version =
-  (clusterId: string, name: string, instance?: string): RequestListener =>
+  (clusterId: string, name: string, instance = name): RequestListener =>
   (_request, response) =>
     response.end(JSON.stringify({ clusterId, nodeId: name, name, instance }));
 
@@ -40,12 +40,12 @@ test("the warning lists the nodes of each cluster, and no request has credential
 });
 
 test("two processes with the same IDs are two clusters, but one process under two names is not", async () => {
-  const node = (name: string, instance?: string) => serve(version(A, name, instance));
+  const node = (name: string, instance: string) => serve(version(A, name, instance));
   const [first, second] = [await node("default", "1"), await node("default", "2")];
   expect(await differentClusters(`${first},${second}`)).toContain(
     `${A} (default at ${first}), ${A} #2 (default at ${second}).`,
   );
-  const same = [first, await node("default", "1"), await node("default"), await node("n2", "3")];
+  const same = [first, await node("default", "1"), await node("n2", "3")];
   expect(await differentClusters(same.join())).toBeNull();
 });
 

@@ -53,7 +53,7 @@ test("the warning names the cause, whether the script is given by its path or fo
 
 // Only glibc's execvp is certain to run a file without a valid #! line through /bin/sh.
 test.runIf(process.platform === "linux").each(["\ufeff#!/bin/sh\nexit 7\n", "exit 7 #\r\n"])(
-  "%j still runs, as it did in 0.3.0",
+  "%j still runs",
   async text => {
     const [code] = await once(spawnCommand(script(text), [], { stdio: "ignore" }), "exit");
     expect(code).toBe(7);

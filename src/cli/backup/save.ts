@@ -93,8 +93,7 @@ async function confirm(url: URL, addresses: Addresses, options: SaveOptions): Pr
   const problem = await ask("POST", new URL("/v1/backup/saved", url), addresses, options).then(
     response => {
       const { statusCode = 0 } = response.destroy();
-      // Nodes before release 0.8.0 do not record backups.
-      return statusCode < 300 || statusCode === 404 ? null : `HTTP ${statusCode}`;
+      return statusCode < 300 ? null : `HTTP ${statusCode}`;
     },
     (error: Error) => error.message,
   );

@@ -293,7 +293,7 @@ class Parser {
   }
 
   #userAndCommand(text: string): { user?: string; commandText: string } {
-    // Release 0.7.0 accepts such a line, and an error would stop the crontab's other jobs.
+    // This is only a warning, because an error would stop the crontab's other jobs.
     if (RELATIVE_WEEKDAY.test(text)) this.#warn(`${SIX_FIELDS}, so the command will fail`);
     if (!this.#options.system) {
       if (/^root\s/.test(text)) this.#warn('if "root" is a user and not a command, add --system');

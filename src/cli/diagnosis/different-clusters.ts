@@ -21,8 +21,8 @@ const CLUSTER_ID = /^(?!0+$)[0-9a-f]{16}$/;
 interface Answer {
   readonly clusterId: string;
   readonly nodeId: string;
-  /** Identifies the node's process. Releases up to 0.11.0 do not report it. */
-  readonly instance: string | undefined;
+  /** Identifies the node's process. */
+  readonly instance: string;
   /** The node's name and where it answered. */
   readonly node: string;
 }
@@ -68,9 +68,9 @@ function byCluster(answers: readonly Answer[]): Map<string, string[]> {
   const nodes = new Map<string, string[]>();
   for (const { clusterId, nodeId, instance, node } of answers) {
     const known = instances.get(clusterId + nodeId) ?? [];
-    if (instance !== undefined && !known.includes(instance)) known.push(instance);
+    if (!known.includes(instance)) known.push(instance);
     instances.set(clusterId + nodeId, known);
-    const copy = instance === undefined ? 0 : known.indexOf(instance);
+    const copy = known.indexOf(instance);
     const label = copy === 0 ? clusterId : `${clusterId} #${copy + 1}`;
     nodes.set(label, [...(nodes.get(label) ?? []), node]);
   }

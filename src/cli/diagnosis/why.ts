@@ -1,7 +1,7 @@
 /** `why`: explains why something is stuck, or lists all problems. */
 
 import type { Command } from "commander";
-import { formatDuration, isBefore080, type WireResultOf } from "holdfast-protocol";
+import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
@@ -93,7 +93,7 @@ export function describeFindings(
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const hasQuorum = cluster.hasLeader && reachesMajority(cluster);
-  // Older nodes have no finding about the restore.
+  // More severe findings can push the finding about the restore out of the output.
   const isExplained = findings.slice(0, SHOWN).some(({ code }) => code === "cluster-restored");
   const quiet =
     quietForMs === undefined || isExplained
@@ -127,7 +127,6 @@ async function referToManual(
   if (json || !process.stdout.isTTY) return;
   // The diagnosis is already printed, so a failure here must not change the exit code.
   const status = await client.cluster.status().catch(() => null);
-  if (isBefore080(status?.version ?? "")) return;
   const advertised = status?.members.find(({ name }) => name === status.name)?.clientUrls ?? [];
   const url = answeringUrl(endpoints, advertised, hasTlsOptions(process.env));
   print(`\n${manualLinks(url, findings)}`);

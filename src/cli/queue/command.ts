@@ -1,6 +1,6 @@
 /** The `queue` commands. */
 import { type Command, Option } from "commander";
-import { type Client, HoldfastError, type QueueSettings } from "holdfast-client";
+import type { Client, QueueSettings } from "holdfast-client";
 import { formatDuration, plural, type WireResultOf } from "holdfast-protocol";
 import { type CommonOptions, complain, withContext } from "../frame/context.js";
 import { consistencyOf, LAST_KNOWN } from "../frame/last-known.js";
@@ -105,27 +105,6 @@ export function queuesTable(queues: readonly Shown[], columns = terminalColumns(
 
 const PAUSE_INDENT = "  ";
 
-/**
- * Sends a request with the `newer` parameters. If the node rejects those parameters as unknown, as
- * version 0.2.0 does, the request is sent again without them.
- */
-async function withNewer<More extends object, Answer>(
-  newer: More,
-  ask: (more: Partial<More>) => Promise<Answer>,
-): Promise<Answer> {
-  try {
-    return await ask(newer);
-  } catch (error) {
-    const isOld = error instanceof HoldfastError && error.code === "UNKNOWN_FIELD";
-    if (isOld) return ask({});
-    throw error;
-  }
-}
-
-const WORKERS = { workers: true };
-/** Programs may wait for an empty list, so `--json` contains empty queues only on request. */
-const WITH_EMPTY = { ...WORKERS, includeEmpty: true };
-
 type RecentWorkers = NonNullable<WireResultOf<"queue.inspect">["recentWorkers"]>;
 
 function attemptsTable(workers: RecentWorkers): string {
@@ -151,10 +130,8 @@ function inspect(): Command {
     withContext(
       options,
       async ({ client, json, isCurrent, print, printJson }) => {
-        const which = { name, ...consistencyOf(isCurrent) };
-        const found = await withNewer(WORKERS, more =>
-          client.call("queue.inspect", { ...which, ...more }),
-        );
+        const params = { name, workers: true, ...consistencyOf(isCurrent) };
+        const found = await client.call("queue.inspect", params);
         if (json) printJson(found);
         else {
           const workers = (found.workers ?? []).map(owner => `\n  ${printable(owner)}`).join("");
@@ -188,19 +165,17 @@ function list(): Command {
       withContext(
         options,
         async ({ client, json, isCurrent, print, printJson }) => {
+          // Programs may wait for an empty list, so `--json` contains empty queues only on request.
+          const includeEmpty = !json || options.includeEmpty === true;
           const queues = await allPages(
             async place => {
-              const range = {
+              const found = await client.call("queue.list", {
                 ...(prefix === "" ? {} : { prefix }),
                 ...place,
                 ...consistencyOf(isCurrent),
-              };
-              const ask = (more: object) => client.call("queue.list", { ...range, ...more });
-              const found = await (options.includeEmpty === true
-                ? ask(WITH_EMPTY)
-                : withNewer(json ? {} : WITH_EMPTY, empty =>
-                    withNewer(WORKERS, more => ask({ ...empty, ...more })),
-                  ));
+                workers: true,
+                includeEmpty,
+              });
               return { items: found.queues, more: found.more };
             },
             queue => queue.name,
@@ -259,10 +234,7 @@ async function pause(
 ): Promise<QueueSettings> {
   const why = reason === undefined ? {} : { why: reason };
   const by = owner ?? defaultAsker();
-  const { settings: changed } = await withNewer({ by, ...why }, said =>
-    client.call("queue.configure", { name, ...settings, ...said }),
-  );
-  return changed;
+  return (await client.call("queue.configure", { name, ...settings, by, ...why })).settings;
 }
 
 function configure(): Command {

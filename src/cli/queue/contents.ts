@@ -90,7 +90,6 @@ function errorText({ error: stored = "", crashes, superseded }: StoredItem): str
   const error = withoutStack(stored);
   const text =
     crashes === undefined || error === "" ? error : `crashes: ${crashes}; earlier: ${error}`;
-  // A new column or state would break scripts that read the table.
   return superseded ? `superseded${text && "; "}${text}` : text;
 }
 
@@ -108,7 +107,6 @@ const itemRow = (item: StoredItem, more: readonly Column[]): string[] => [
   item.text,
 ];
 
-/** Keys are shown only on request, because a new column would break scripts that read the table. */
 export function itemsTable(found: readonly StoredItem[], withKeys: boolean): string {
   const more: Column[] = [];
   if (found.some(item => item.priority !== undefined))
