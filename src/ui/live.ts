@@ -116,7 +116,7 @@ const sleep = (ms: number | null): Promise<boolean> =>
 
 /**
  * A single invalid read makes the node reject the whole call, for example if the name in the URL is
- * too long, or if the node runs an older release. The reads are then sent separately.
+ * too long, or if the node runs the previous release. The reads are then sent separately.
  */
 async function poll(used: readonly Entry[], signal: AbortSignal): Promise<void> {
   try {

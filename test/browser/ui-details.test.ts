@@ -126,25 +126,6 @@ test("a partition set is one row of the locks, and its keys are shown on request
   await shows("tbody tr", "settings");
 });
 
-test("the locks are listed unfolded if the node does not know how to fold them", async () => {
-  await hf.lock("old/node").acquire();
-  await open("?list=queues");
-  await shows(".state", "healthy");
-  // The node rejects the misspelled field, as a node of 0.7.0 rejects the correct field.
-  await page.evaluate(`{
-    const send = WebSocket.prototype.send;
-    WebSocket.prototype.send = function (data) {
-      const at = typeof data === "string" ? -1 : String.fromCharCode(...data).indexOf("foldSets");
-      if (at >= 0) globalThis.misspelled = data.fill(120, at, at + 1);
-      send.call(this, data);
-    };
-    undefined;
-  }`);
-  await click("nav a[href*=locks]");
-  await shows("table", "old/node");
-  expect(await page.evaluate('"misspelled" in globalThis')).toBe(true);
-});
-
 test("the chain of waits follows locks, but not an election", async () => {
   const [leader, other] = [await leaseOf("web2"), await leaseOf("web3")];
   await hf.call("election.campaign", { name: "scheduler", lease: leader, value: "a" });

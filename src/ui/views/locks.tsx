@@ -1,6 +1,5 @@
 /** Lists the locks, starting with the lock that has the longest wait. */
 import type { Holder, WireForm, WireParamsOf, WireResultOf } from "holdfast-protocol";
-import { useState } from "preact/hooks";
 import { type Reading, useRead } from "../live.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";
 import { countText, numberText } from "../words.js";
@@ -61,14 +60,8 @@ const SetRow = ({ set: { name, lockCount, awaitedCount }, waitingMs }: SetProps)
 );
 
 /** Reads the locks by longest wait, with one entry for each partition set. */
-export function useLocks(params: WireParamsOf<"lock.list">): Reading<"lock.list"> {
-  // During an upgrade, the tab may fail over to a node of 0.7.0, which rejects `foldSets`.
-  const [canFold, setCanFold] = useState(true);
-  const folding = canFold ? { foldSets: true } : {};
-  const reading = useRead("lock.list", { ...params, orderBy: "wait", ...folding });
-  if (canFold && reading.error?.code === "UNKNOWN_FIELD") setCanFold(false);
-  return reading;
-}
+export const useLocks = (params: WireParamsOf<"lock.list">): Reading<"lock.list"> =>
+  useRead("lock.list", { ...params, orderBy: "wait", foldSets: true });
 
 export const LockTable = ({ locks }: { readonly locks: Locks["locks"] }) => (
   <table>

@@ -46,8 +46,7 @@ const MISSING: Readonly<Record<NonNullable<Attempt["missing"]>, string>> = {
   private: "The job is private, so its command and output are not stored.",
   dropped:
     "The output is no longer stored. The cluster keeps it for the last three failed attempts and the latest success.",
-  notStored:
-    "No output was stored, so look in the log of that host. Storing output requires Holdfast 0.5.0 on the worker.",
+  notStored: "No output was stored, so look in the log of that host.",
 };
 
 /** Starts at the end, where the error usually is. It takes the focus so that keys can scroll it. */

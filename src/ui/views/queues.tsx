@@ -1,6 +1,5 @@
 /** The work queues with their workers. */
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
-import { useState } from "preact/hooks";
 import { type Reading, useRead } from "../live.js";
 import { Age, Empty, Named, Shown } from "../parts.js";
 import { countText, numberText, shown } from "../words.js";
@@ -9,14 +8,8 @@ import { ListHead, More } from "./list.js";
 type Queues = WireResultOf<"queue.list">["queues"];
 
 /** Reads the visible queues with their workers, including the empty queues that are in use. */
-export function useQueues(params: WireParamsOf<"queue.list">): Reading<"queue.list"> {
-  // During an upgrade, the tab may fail over to a node of 0.10.0, which rejects `includeEmpty`.
-  const [isOld, setOld] = useState(false);
-  const empty = isOld ? {} : { includeEmpty: true };
-  const reading = useRead("queue.list", { ...params, workers: true, onlyVisible: true, ...empty });
-  if (!isOld && reading.error?.code === "UNKNOWN_FIELD") setOld(true);
-  return reading;
-}
+export const useQueues = (params: WireParamsOf<"queue.list">): Reading<"queue.list"> =>
+  useRead("queue.list", { ...params, workers: true, onlyVisible: true, includeEmpty: true });
 
 export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
   <table>
