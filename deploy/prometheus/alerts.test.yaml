@@ -17,8 +17,6 @@ tests:
       - { series: 'holdfast_disk_free_bytes{job="holdfast",instance="n1"}', values: "9000000000x40" }
       - { series: 'holdfast_heap_old_used_bytes{job="holdfast",instance="n1"}', values: "5x40" }
       - { series: 'holdfast_heap_old_limit_bytes{job="holdfast",instance="n1"}', values: "50x40" }
-      - { series: 'nodejs_heap_size_used_bytes{job="holdfast",instance="n1"}', values: "10x40" }
-      - { series: 'holdfast_heap_limit_bytes{job="holdfast",instance="n1"}', values: "100x40" }
       - { series: 'holdfast_snapshots_failed_total{job="holdfast",instance="n1"}', values: "0x40" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="holdfast",instance="n1"}', values: "0.01x40" }
       - series: 'holdfast_open_connections{job="holdfast",instance="n1",kind="socket"}'
@@ -52,8 +50,6 @@ tests:
       - { series: 'holdfast_disk_free_bytes{job="holdfast-eu",instance="n1"}', values: "104857600x40" }
       - { series: 'holdfast_heap_old_used_bytes{job="holdfast-eu",instance="n1"}', values: "45x40" }
       - { series: 'holdfast_heap_old_limit_bytes{job="holdfast-eu",instance="n1"}', values: "50x40" }
-      - { series: 'nodejs_heap_size_used_bytes{job="holdfast-eu",instance="n1"}', values: "50x40" }
-      - { series: 'holdfast_heap_limit_bytes{job="holdfast-eu",instance="n1"}', values: "100x40" }
       - { series: 'holdfast_snapshots_failed_total{job="holdfast-eu",instance="n1"}', values: "0 1x40" }
       - { series: 'nodejs_eventloop_lag_p99_seconds{job="holdfast-eu",instance="n1"}', values: "0.5x40" }
       - series: 'holdfast_certificate_expiry_timestamp_seconds{job="holdfast-eu",instance="n1",kind="client"}'
@@ -344,7 +340,6 @@ tests:
       - { series: 'holdfast_certificate_lifetime_seconds{instance="yearly"}', values: "31536000x4" }
       - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="yearly-overdue"}', values: "1200000x4" }
       - { series: 'holdfast_certificate_lifetime_seconds{instance="yearly-overdue"}', values: "31536000x4" }
-      - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="old-release"}', values: "1200000x4" }
       - { series: 'holdfast_certificate_expiry_timestamp_seconds{instance="monthly"}', values: "1200000x4" }
       - { series: 'holdfast_certificate_lifetime_seconds{instance="monthly"}', values: "2592000x4" }
     promql_expr_test:
@@ -353,5 +348,4 @@ tests:
         exp_samples:
           - { labels: '{instance="overdue"}', value: 1 }
           - { labels: '{instance="yearly-overdue"}', value: 1 }
-          - { labels: '{instance="old-release"}', value: 1 }
           - { labels: '{instance="monthly"}', value: 1 }

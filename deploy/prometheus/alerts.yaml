@@ -120,11 +120,7 @@ groups:
           description: At the limit, requests that add data fail with STATE_FULL.
 
       - alert: HoldfastHeapNearlyFull
-        # The second ratio covers nodes up to 0.4.0, which do not report the old generation.
-        expr: >-
-          (holdfast_heap_old_used_bytes / on (job, instance) holdfast_heap_old_limit_bytes
-          or nodejs_heap_size_used_bytes{job=~"holdfast.*"}
-          / on (job, instance) holdfast_heap_limit_bytes) > 0.8
+        expr: holdfast_heap_old_used_bytes / on (job, instance) holdfast_heap_old_limit_bytes > 0.8
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -187,7 +183,7 @@ groups:
           description: The node is overloaded or stalled. See "Requests wait in a node's queue" in docs/operating/troubleshooting.md.
 
       - alert: HoldfastCertificateExpires
-        # The 14 days shrink for a lifetime of less than 28 days. Nodes before 0.10.0 export no lifetime.
+        # The 14 days shrink for a lifetime of less than 28 days.
         expr: >-
           holdfast_certificate_expiry_timestamp_seconds - time() < 14 * 86400
           unless holdfast_certificate_expiry_timestamp_seconds - time()

@@ -1,6 +1,6 @@
 {{/*
 The name of the objects, which is also the only label in the selectors. Selectors are immutable, so
-a release called holdfast must keep the selectors and names of the manifests of release 0.3.0.
+a release called holdfast must keep the selectors and names of the manifests in deploy/kubernetes.
 */}}
 {{- define "holdfast.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}

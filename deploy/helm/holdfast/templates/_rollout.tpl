@@ -33,7 +33,7 @@ nothing, and may be the upgrade that repairs the cluster.
 
 {{/*
 OnDelete forbids the field `rollingUpdate`, and server-side apply removes only fields that the chart
-has set. Under the chart of release 0.4.0, the API server set that field.
+has set. In an installed StatefulSet without the checksum, the API server has set that field.
 */}}
 {{- define "holdfast.checkOnDelete" -}}
 {{- $name := include "holdfast.name" . -}}
