@@ -27,7 +27,7 @@ import { Rechecks } from "../features/access/rechecks.js";
 import { Activity } from "../features/activity/activity.js";
 import { RunWaits } from "../features/jobs/run-waits.js";
 import { FleetLoad } from "../features/leases/fleet-load.js";
-import { KeepAliveRoute } from "../features/leases/keepalive-route.js";
+import { keepAliveRoute } from "../features/leases/keepalive-route.js";
 import { LastKeepAlives } from "../features/leases/last-keepalives.js";
 import type { LeaseClock } from "../features/leases/lease-clock.js";
 import { LeaseRpc, type LocalLeases } from "../features/leases/lease-rpc.js";
@@ -269,7 +269,7 @@ function lateParts(kernel: Kernel, options: ReplicaOptions, ports: LatePorts): L
   const schedule = (): void => scheduler.schedule();
   const modeCheck = new ModeCheck(kernel, options.expectsAccessControl === true, warn);
   const toLeader = { rpc, limits, time, scheduler, gate, local: localLeases(kernel) };
-  const keepAlives = new LeaseRpc(new KeepAliveRoute(kernel, modeCheck, scheduler), toLeader);
+  const keepAlives = new LeaseRpc(keepAliveRoute(modeCheck), toLeader);
   const copies = heldCopies(kernel, options);
   const sources = {
     lastKeepAlives: new LastKeepAlives({ log, clock, rpc, leases, core: kernel }),
@@ -287,7 +287,7 @@ function lateParts(kernel: Kernel, options: ReplicaOptions, ports: LatePorts): L
     modeCheck,
     keepAlives,
     copies,
-    remaining: new LeaseRpc({ open: () => true, method: () => REMAINING }, toLeader),
+    remaining: new LeaseRpc(() => REMAINING, toLeader),
     subscriptions: new LeaseSubscriptions(time),
     serving: new Serving(kernel),
     members: new MembershipService(log, bytes, self, rpc),

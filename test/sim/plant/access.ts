@@ -94,8 +94,8 @@ export const ACCESS: readonly Bug[] = [
   {
     name: "a member that missed access control renews any lease that it knows",
     file: "dist/replica/features/leases/keepalive-route.js",
-    find: "if (hasUnchecked && this.#leader.readsMark === true)",
-    replace: "if (false)",
+    find: "? null : UNCHECKED_KEEP_ALIVE",
+    replace: "? null : KEEP_ALIVE_WITH_DEADLINES",
     withinSeeds: 5,
     why: "an anonymous keep-alive waits at a member that is cut off while access control is enabled",
     by: /for an anonymous caller/,

@@ -3,10 +3,9 @@
  * calls need no such check, because they pass through the log or a read barrier.
  *
  * The node asks the leader, which takes one round trip however far the node lags. Catching up
- * settles the question too, and is the only way if the leader runs 0.7.0. The node checks
- * whenever it finds a leader, and for each call that needs the current mode.
+ * settles the question too. The node checks whenever it finds a leader, and for each call that
+ * needs the current mode.
  */
-import type { Term } from "../../../base/ids.js";
 import type { ReplicatedLog } from "../../../log/port/index.js";
 import { bypassesPermissions, type StateMachine } from "../../../state/index.js";
 import type { Caller, ClientAccount, Failure } from "../../coordinator/index.js";
@@ -66,8 +65,6 @@ export class ModeCheck {
   /** The number of the latest question that a leader has answered. */
   #lastAnswered = 0;
   #askedBeforeChange = 0;
-  /** The last term whose leader has answered, and is therefore newer than 0.7.0. */
-  answeredTerm: Term | null = null;
   /** The highest access revision at which a member has reported that it enforces permissions. */
   #enforcedRevision = 0;
   #startupEndsMs = 0;
@@ -183,20 +180,17 @@ export class ModeCheck {
       this.#isExpected = false;
       if (!this.isEnabled) this.#warn(NOT_AS_EXPECTED);
     }
-    if (!this.#isEnforcing && this.#core.log.leadership().leader !== null) this.#keepAsking();
-    else if (!this.#isAsking && this.#waiting.size > 0) this.#ask();
+    if (!this.#isAsking && (this.#waiting.size > 0 || this.#hasUnheardLeader)) this.#ask();
     if (this.#held.length === 0 || !this.isStartupOver) return;
     const held = this.#held;
     this.#held = [];
     for (const run of held) run();
   }
 
-  #keepAsking(): void {
-    const isNeeded = this.#waiting.size > 0 || this.#lastAnswered <= this.#askedBeforeChange;
-    if (isNeeded && !this.#isAsking) this.#ask();
-    // A leader that runs 0.7.0 never answers.
-    if (!this.#hasHeard && this.#waiting.size === 0)
-      this.confirm({ run: () => {}, fail: () => {} });
+  /** Whether the current leader has yet to tell this node the mode. */
+  get #hasUnheardLeader(): boolean {
+    if (this.#isEnforcing || this.#core.log.leadership().leader === null) return false;
+    return this.#lastAnswered <= this.#askedBeforeChange;
   }
 
   #whenCaughtUp(id: number): void {
@@ -214,11 +208,9 @@ export class ModeCheck {
 
   #ask(): void {
     const number = ++this.#asked;
-    const { term } = this.#core.log.leadership();
     this.#isAsking = true;
     const isSent = this.#core.rpc.callLeader(ENFORCED_REVISION, true, revision => {
       if (number === this.#asked) this.#isAsking = false;
-      if (revision !== null) this.answeredTerm = term;
       if (typeof revision === "number") this.#answered(number, revision);
     });
     if (!isSent) this.#isAsking = false;

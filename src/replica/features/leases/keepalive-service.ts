@@ -8,7 +8,7 @@
  * A lease is never extended once its expiry has been proposed. The reply reports such a lease as
  * expired immediately, so that the other leases in the request need not wait for the expiry to
  * commit. That reply is only provisional. The requesting node verifies every reported lease end
- * against its own state (lease-rpc.ts). Nodes that run 0.3.0 also perform this verification.
+ * against its own state (lease-rpc.ts).
  *
  * A lease from before a restore is reported as expired too, and its keep-alives delay nothing.
  *
@@ -101,7 +101,7 @@ export class KeepAliveService {
       done(null);
       return;
     }
-    // The probes of keepalive-route.ts must be answered in order, and need no heartbeat round.
+    // Members of 0.12.0 probe with empty requests, and expect the replies in order.
     if (leases.length === 0) {
       done([]);
       return;

@@ -58,12 +58,8 @@ export interface LocalLeases {
   isLive(lease: string): boolean;
 }
 
-export interface LeaseRoute {
-  /** Prepares the route to the current leader. Returns false while requests must wait for that. */
-  open(): boolean;
-  /** Returns null if the unchecked requests must not be sent. */
-  method(hasUnchecked: boolean): LeaseMethod | null;
-}
+/** Chooses the method of a call. Returns null if the unchecked requests must not be sent. */
+export type LeaseRoute = (hasUnchecked: boolean) => LeaseMethod | null;
 
 export interface LeaseRpcOptions {
   readonly rpc: PeerRpc;
@@ -232,17 +228,13 @@ export class LeaseRpc {
     return this.#waiting.length > 0 || !this.#bulk.isEmpty;
   }
 
-  #canSend(): boolean {
-    return this.#rpc.hasServingLeader && this.#route.open();
-  }
-
   /** Called at the end of an event-loop iteration. */
   flush(): void {
     if (!this.#hasWaiting) return;
     const nowMs = this.#time.nowMs();
     this.#failOverdue(nowMs);
     const isDue = nowMs >= this.#retryAtMs && nowMs >= this.#gatherUntilMs;
-    if (isDue && this.#canSend()) this.#sendWaiting(nowMs);
+    if (isDue && this.#rpc.hasServingLeader) this.#sendWaiting(nowMs);
     this.#bulk.dropAbandoned();
   }
 
@@ -270,7 +262,7 @@ export class LeaseRpc {
   tick(nowMs: number): void {
     this.#failOverdue(nowMs);
     if (!this.#hasWaiting) return;
-    if (!this.#canSend()) this.#dropAbandoned();
+    if (!this.#rpc.hasServingLeader) this.#dropAbandoned();
     this.#scheduler.schedule();
   }
 
@@ -317,7 +309,7 @@ export class LeaseRpc {
   }
 
   #send(requests: readonly LeaseRequest[]): void {
-    const method = this.#route.method(requests.some(isUnchecked));
+    const method = this.#route(requests.some(isUnchecked));
     if (method === null) {
       this.#returnUnchecked(requests);
       return;
@@ -392,7 +384,7 @@ export class LeaseRpc {
   #sendDisplaced(displaced: readonly LeaseRequest[]): void {
     for (const request of displaced) if (request.account?.isGone) this.#reply(request, null);
     const requests = displaced.filter(request => !request.answered).sort((a, b) => a.size - b.size);
-    if (!this.#canSend()) for (const request of requests) this.#enqueue(request);
+    if (!this.#rpc.hasServingLeader) for (const request of requests) this.#enqueue(request);
     else if (requests.length > 0) this.#send(requests);
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Reader, Writer } from "../../../base/codec.js";
 import { isLeaseId } from "../../../base/ids.js";
-import { type EndReason, type HoldDeadline, SINCE } from "../../../state/index.js";
+import type { EndReason, HoldDeadline } from "../../../state/index.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
 
@@ -24,10 +24,6 @@ export type LeaseReply = LeaseOutcome | Renewal;
 
 export const outcomeOf = (reply: LeaseReply): LeaseOutcome =>
   typeof reply === "object" ? reply.ttlMs : reply;
-
-/** Whether every member runs a version that answers the requests about deadlines. */
-export const knowsDeadlines = (machine: { readonly entryFormat: number }): boolean =>
-  machine.entryFormat >= SINCE.holdDeadlines;
 
 /**
  * Every end reason must have a code. Encoding a reason without a code would crash the node that
@@ -152,12 +148,12 @@ const CODEC = {
   readReply: readReplies,
 } as const;
 
-/** Renews each lease. Members use this method until `knowsDeadlines` is true. */
+/** Renews each lease. Only members of 0.12.0 send this request, as a probe or while they lag. */
 export const KEEP_ALIVE: LeaseMethod = { code: RPC.keepAlive, ...CODEC };
 /**
- * Adapts the leader's replies to `KEEP_ALIVE`, which cannot report a break. A member that has not
- * caught up uses that method even in an upgraded cluster, so a lease with a pending break must not
- * count as renewed. The member verifies the reported expiry, catches up, and asks again.
+ * Adapts the leader's replies to `KEEP_ALIVE`, which cannot report a break. A lease with a pending
+ * break must therefore not count as renewed. The member verifies the reported expiry, catches up,
+ * and asks again.
  */
 export function withoutUnreportedBreaks(replies: LeaseReplies): LeaseReplies {
   const hasBreak = (reply: LeaseReply): boolean =>

@@ -16,7 +16,7 @@ import { linearizable } from "../../kernel/calls/call.js";
 import type { ClientConnection, ClientStamp } from "../../kernel/calls/connection.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { blameFields } from "../../kernel/results/views.js";
-import { CLUSTER_TIME, knowsDeadlines } from "../leases/methods.js";
+import { CLUSTER_TIME } from "../leases/methods.js";
 
 export type DeadlineField = Pick<ResultOf<"queue.extend">, "deadline">;
 
@@ -24,7 +24,6 @@ export type DeadlineField = Pick<ResultOf<"queue.extend">, "deadline">;
 const CLOCK_RATE = 0.99;
 /** A reading is good enough if it costs the holder at most this share of its time. */
 const ACCEPTED_LOSS = 1 / 20;
-const UPGRADE_LOSS = 1 / 2;
 const NONE: DeadlineField = {};
 
 interface TimedCall {
@@ -62,7 +61,7 @@ export class DeadlineTiming {
   }
 
   /** Whether the holder would lose a noticeable part of its time without a `refresh`. */
-  isStale(deadline: HoldDeadline | null, acceptedLoss = ACCEPTED_LOSS): boolean {
+  isStale(deadline: HoldDeadline | null): boolean {
     if (deadline === null) return false;
     const { core, connection } = this.#call;
     const { clusterTimeMs } = core.machine;
@@ -71,7 +70,7 @@ export class DeadlineTiming {
     if (this.#stamp === null && connection.stamp !== null) return true;
     const elapsedMs = core.time.nowMs() - this.#readAtMs;
     const lossMs = elapsedMs - CLOCK_RATE * (clusterTimeMs - this.#clusterMs);
-    return lossMs > acceptedLoss * (deadline.endsMs - clusterTimeMs);
+    return lossMs > ACCEPTED_LOSS * (deadline.endsMs - clusterTimeMs);
   }
 
   /** Calls `done` immediately, or after a `refresh` if the reading is stale. */
@@ -87,8 +86,7 @@ export class DeadlineTiming {
     const retry = (): void => linearizable({ core, fail: done }, () => this.#ask(done, done));
     // The request goes through the outbox, because an entry may be in the middle of being applied.
     const deliver = (): void => core.gate.run(() => this.#ask(done, retry));
-    if (knowsDeadlines(core.machine)) core.outbox.post({ deliver });
-    else done();
+    core.outbox.post({ deliver });
   }
 
   #ask(done: () => void, failed: () => void): void {
@@ -112,8 +110,6 @@ export class DeadlineTiming {
   field(deadline: HoldDeadline | null): DeadlineField {
     if (deadline === null) return NONE;
     const { machine } = this.#call.core;
-    // During an upgrade, nothing would correct an estimate that makes the grant nearly unusable.
-    if (!knowsDeadlines(machine) && this.isStale(deadline, UPGRADE_LOSS)) return NONE;
     const { reason, endsMs } = deadline;
     const after = (atMs: number): number =>
       Math.max(0, this.#readAtMs - atMs + endsMs - this.#clusterMs);

@@ -1,7 +1,6 @@
 /** A member that has not learned that access control is enabled. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
-import { KeepAliveService } from "../../../../src/replica/features/leases/keepalive-service.js";
 import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { ADMIN_TOKEN, Cluster } from "../../cluster.js";
@@ -42,29 +41,9 @@ const losing =
 /** Node 3 is not told of the change, as if the node that made it could not reach node 3. */
 const untold = losing(RPC.enforcementBegan);
 
-/** A leader that runs 0.7.0 ignores the newer requests, which time out. */
-function withOldLeader(s: Cluster): void {
-  for (const log of s.logs.logs) {
-    const request = log.request.bind(log);
-    log.request = (node, question, done) => {
-      if (question[1]! < RPC.enforcedRevision) request(node, question, done);
-      else s.loop.after(5_000, () => done(null));
-    };
-  }
-  for (const node of [2, 3]) findLeaderAgain(s, node);
-}
-
-function findLeaderAgain(s: Cluster, node = 3): void {
-  const log = s.log(node);
-  const known = log.leadership();
-  log.see({ ...known, leader: null });
-  log.see(known);
-}
-
 const SITUATIONS = [
   ["after its start", () => {}],
   ["after it had caught up once", caughtUpOnce],
-  ["with a leader of 0.7.0", withOldLeader],
 ] as const;
 
 test.each(SITUATIONS)(
@@ -148,10 +127,9 @@ test("it hides its own state once a leader has told it of access control", () =>
 const OWNER = { user: "owner", password: "secret of owner" };
 
 /** Node 3 knows a user's lease from before the change. */
-function withKnownLease(prepare: (s: Cluster) => void = () => {}) {
+function withKnownLease() {
   let lease = "";
   const stale = withStaleMember(s => {
-    prepare(s);
     s.result(s.client().call("user.add", OWNER));
     ({ lease } = s.result(s.known(OWNER, 3).call("lease.grant", { ttlMs: 60_000 })));
   });
@@ -187,8 +165,8 @@ test("a keep-alive that has waited for a leader is checked", () => {
   expect(s.code(owner.call("lease.keepalive", { lease }))).toBe("ok");
 });
 
-test("a waiting keep-alive is checked if the member catches up first, under a leader of 0.7.0", () => {
-  const { s, log, lease, wasRenewed, catchUp } = withKnownLease(withOldLeader);
+test("a waiting keep-alive is checked if the member catches up first", () => {
+  const { s, log, lease, wasRenewed, catchUp } = withKnownLease();
   const known = log.leadership();
   log.see({ ...known, leader: null });
   const anonymous = s.client(3).call("lease.keepalive", { lease });
@@ -205,19 +183,6 @@ test("the owner's keep-alive succeeds once the member has caught up", () => {
   s.loop.after(100, catchUp);
   expect(s.code(renewal)).toBe("ok");
   expect(wasRenewed()).toBe(true);
-});
-
-test("a leader is not taken for 0.7.0 because a probe was lost", () => {
-  const { s, lease } = withKnownLease();
-  losing(RPC.enforcedRevision, RPC.uncheckedKeepAlive)(s);
-  s.logs.elect(s.log(2));
-  s.client(3).call("lease.keepalive", { lease });
-  const served = vi.spyOn(KeepAliveService.prototype, "keepAlive");
-  onTestFinished(() => served.mockRestore());
-  s.loop.advance(100);
-  losing(RPC.enforcedRevision)(s);
-  s.loop.advance(100);
-  expect(served.mock.calls.flatMap(([leases]) => leases)).toEqual([]);
 });
 
 test("a renewal by the node itself neither removes the mark from a call nor fails with it", () => {
@@ -271,62 +236,14 @@ test("a member that applies the change a moment later rejects nothing in between
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
 });
 
-test.each([
-  ["the current version", () => {}],
-  ["0.7.0", withOldLeader],
-])(
-  "without access control, a lagging member renews at once under a new leader of %s",
-  (_, prepare) => {
-    const s = new Cluster(3);
-    prepare(s);
-    const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-    s.log(3).lagging = true;
-    s.logs.elect(s.log(2));
-    const renewal = s.client(3).call("lease.keepalive", { lease });
-    s.loop.advance(10);
-    expect(renewal.outcome).toMatchObject({ ok: true });
-  },
-);
-
-test("a leader of 0.7.0 is recognized although its predecessor was newer", () => {
+test("without access control, a lagging member renews at once under a new leader", () => {
   const s = new Cluster(3);
   const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-  s.result(s.client(3).call("lease.keepalive", { lease }));
-  withOldLeader(s);
+  s.log(3).lagging = true;
   s.logs.elect(s.log(2));
   const renewal = s.client(3).call("lease.keepalive", { lease });
   s.loop.advance(10);
   expect(renewal.outcome).toMatchObject({ ok: true });
-});
-
-test("a leader of 0.7.0 is recognized if its full waiting room rejects the probe", () => {
-  const s = new Cluster(3);
-  withOldLeader(s);
-  s.logs.elect(s.log(2));
-  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-  const request = s.log(3).request.bind(s.log(3));
-  s.log(3).request = (node, question, done) => {
-    if (question[1] === RPC.uncheckedKeepAlive) s.loop.after(1, () => done(new Uint8Array(0)));
-    else request(node, question, done);
-  };
-  expect(s.code(s.client(3).call("lease.keepalive", { lease }))).toBe("ok");
-});
-
-test("a lost probe is repeated during a large delete", () => {
-  const s = new Cluster(3, { commandSliceSteps: 1 });
-  withOldLeader(s);
-  s.logs.elect(s.log(2));
-  const owner = s.client();
-  const acquire = (n: number) => owner.call("lock.acquire", { name: `a/${n}`, ttlMs: 60_000 });
-  s.results(...Array.from({ length: 600 }, (_, n) => acquire(n)));
-  const { lease } = s.result(s.client(3).call("lease.grant", { ttlMs: 60_000 }));
-  const deletion = owner.call("kv.delete", { prefix: "a/", locks: true });
-  s.loop.advance(30);
-  losing(RPC.keepAlive)(s);
-  const renewal = s.client(3).call("lease.keepalive", { lease });
-  s.loop.advance(10);
-  losing()(s);
-  expect([s.code(renewal), deletion.outcome]).toEqual(["ok", null]);
 });
 
 /** Node 3 has missed `auth enable`, and has just started with its data, but without a leader. */
@@ -393,14 +310,10 @@ test("the question is repeated if the leader was not serving yet", () => {
   expect(s.code(renewal)).toBe("ok");
 });
 
-test.each([
-  ["catches up if the leader runs 0.7.0", withOldLeader],
-  ["asks the leader", () => {}],
-])("a member that expects access control in vain %s, and warns once", (_, prepare) => {
+test("a member that expects access control in vain asks the leader, and warns once", () => {
   const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
   onTestFinished(() => asking.mockRestore());
   const s = new Cluster(3, {}, {}, undefined, { expectsAccessControl: true });
-  prepare(s);
   const { coordinator } = s.replicas[2]!;
   expect(coordinator.refusalOf(null)).toMatchObject({ code: "UNAVAILABLE" });
   s.loop.advance(1_000);
@@ -408,7 +321,7 @@ test.each([
   expect(s.warnings.filter(one => /^n3.*--expect-access-control/.test(one))).toHaveLength(1);
 });
 
-test("a member that expects access control renews nothing while it lags behind a leader of 0.7.0", () => {
+test("a member that expects access control renews nothing while it lags and the leader is silent", () => {
   // Node 3 has not heard from a leader since its start.
   const asking = (["leadershipChanged", "tick"] as const).map(method =>
     vi.spyOn(ModeCheck.prototype, method).mockReturnValue(),
@@ -417,7 +330,7 @@ test("a member that expects access control renews nothing while it lags behind a
   s.result(s.client().call("user.add", ROOT));
   const { lease } = s.result(s.known(ROOT).call("lease.grant", { ttlMs: 60_000 }));
   s.loop.advance(100);
-  withOldLeader(s);
+  losing(RPC.enforcedRevision, RPC.enforcementBegan)(s);
   s.log(3).lagging = true;
   s.result(s.client().call("auth.configure", FORCED));
   for (const spy of asking) spy.mockRestore();
@@ -463,14 +376,10 @@ test("a write whose token could not be checked fails with a retryable error", ()
   expect(s.code(put)).toBe("UNAVAILABLE");
 });
 
-test.each([
-  ["the leader has answered", () => {}],
-  ["it has caught up with a leader of 0.7.0", withOldLeader],
-])("it does not know the mode until %s", (_, prepare) => {
+test("it does not know the mode until the leader has answered", () => {
   const asking = vi.spyOn(ModeCheck.prototype, "leadershipChanged").mockReturnValue();
   const s = new Cluster(3);
   asking.mockRestore();
-  prepare(s);
   const { coordinator } = s.replicas[2]!;
   expect(coordinator.knowsAccessMode()).toBe(false);
   s.loop.advance(200);

@@ -10,7 +10,7 @@ import { Cluster } from "../../cluster.js";
 function follower() {
   const calls: string[] = [];
   let nowMs = 1000;
-  const route = { open: () => true, method: () => ({}) as never };
+  const route = () => ({}) as never;
   const rpc = new LeaseRpc(route, {
     rpc: { hasServingLeader: true, callLeader: (_: never, ids: []) => calls.push(ids.join()) },
     limits: REPLICA_LIMITS,

@@ -1,11 +1,7 @@
 /** Grants, claims and keep-alives state the deadlines at which the cluster will end a hold. */
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { KeepAliveRoute } from "../../../../src/replica/features/leases/keepalive-route.js";
-import {
-  KEEP_ALIVE,
-  withoutUnreportedBreaks,
-} from "../../../../src/replica/features/leases/methods.js";
-import { SINCE } from "../../../../src/state/index.js";
+import { withoutUnreportedBreaks } from "../../../../src/replica/features/leases/methods.js";
+import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
 import { type Asked, type Client, Cluster } from "../../cluster.js";
 import { MixedCluster } from "../../mixed-cluster.js";
 
@@ -117,18 +113,22 @@ describe("A keep-alive", () => {
     const s = new MixedCluster([]);
     s.log(2).lagging = true;
     s.loop.advance(1_000);
-    expect(s.machines.map(one => one.entryFormat >= SINCE.holdDeadlines)).toEqual([
-      true,
-      false,
-      true,
-    ]);
+    expect(s.machines.map(one => one.entryFormat >= 6)).toEqual([true, false, true]);
     const [lease, other] = [leaseOf(s, s.client(1)), leaseOf(s, s.client(1))];
     const { key } = granted(s, s.client(1).call("lock.acquire", { name: NAME, lease }));
     s.client(3).call("lock.break", { key });
     s.loop.advance(1_000);
     expect(deadlinesOf(s, s.client(2), lease)).toMatchObject([{ key, reason: "broken" }]);
-    // A follower that runs 0.7.0 chooses the method by the entry format alone.
-    const old = vi.spyOn(KeepAliveRoute.prototype, "method").mockReturnValue(KEEP_ALIVE);
+    // A follower that runs 0.12.0 chooses the method by the entry format if access control is on.
+    const request = s.log(2).request.bind(s.log(2));
+    const old = vi.spyOn(s.log(2), "request").mockImplementation((node, question, done) => {
+      const isRenewal = question[1] === RPC.uncheckedKeepAlive;
+      request(
+        node,
+        isRenewal ? Uint8Array.of(1, RPC.keepAlive, ...question.subarray(2)) : question,
+        done,
+      );
+    });
     onTestFinished(() => old.mockRestore());
     expect(deadlinesOf(s, s.client(2), other)).toBeUndefined();
     const renewal = s.client(2).call("lease.keepalive", { lease });

@@ -194,7 +194,7 @@ it("a lock whose lease cannot be renewed for minRemainingMs stays held, and a re
   const s = new World("HTTP");
   s.loop.advance(10_000);
   const params = { name: NAME, lease: s.lease, minRemainingMs: TTL_MS - 2_000 };
-  const renewals: unknown[] = [RPC.keepAlive, RPC.keepAliveWithDeadlines, RPC.uncheckedKeepAlive];
+  const renewals: unknown[] = [RPC.keepAliveWithDeadlines, RPC.uncheckedKeepAlive];
   s.logs.askFate = (_from, _to, question) => (renewals.includes(question[1]) ? "lose" : "deliver");
   expect(s.code(s.send(2, "lock.acquire", params).asked)).toBe("OUTCOME_UNKNOWN");
   s.logs.askFate = () => "deliver";
