@@ -9,7 +9,7 @@ import { formatNodeId, type NodeId } from "../../base/ids.js";
 import type { Bytes } from "../../base/ports.js";
 import type { TimeBudget } from "../../base/time-budget.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
-import { SINCE, type StateMachine } from "../../state/index.js";
+import type { StateMachine } from "../../state/index.js";
 import type { FindingCount } from "../coordinator/index.js";
 import type { ExpiringTokens } from "../features/access/expiring-tokens.js";
 import type { RejectedLogins } from "../features/access/rejected-logins.js";
@@ -280,9 +280,7 @@ export class Diagnosis {
     if (this.#answers !== null && nowMs >= this.#answers.deadlineMs) this.#answered(this.#answers);
     if (nowMs >= this.#nextSampleMs) this.#sample(nowMs);
     // A cluster has no history before its first sample.
-    const { machine, clusterTime } = this.#core;
-    if (machine.entryFormat >= SINCE.historyTransfer && clusterTime.estimateMs() >= SAMPLE_EVERY_MS)
-      this.#transfer.tick(nowMs);
+    if (this.#core.clusterTime.estimateMs() >= SAMPLE_EVERY_MS) this.#transfer.tick(nowMs);
   }
 
   /** Takes a survey for the history. An unused cluster without backups sends no messages. */

@@ -46,23 +46,30 @@ test("a node lists retryAfterLogin once it has applied an entry of format 12", (
   expect(featuresAfterWrite()).toEqual(["itemLabels", "retryAfterLogin"]);
 });
 
-// If a whole cluster restarts from 0.5.0, a node has this format until it applies a new entry.
-describe("while the log has format 6", () => {
-  beforeEach(() => void writeFormat(6));
+// A node that opens old data has its format until the leader's first entry has been applied.
+describe("while the state has format 6", () => {
+  let upgrade = (): void => {};
+  beforeEach(() => {
+    upgrade = writeFormat(6);
+  });
 
-  test("an aborted acquire releases its lock", () => {
+  test("an aborted acquire releases its lock with the first entry in a newer format", () => {
     const s = new Cluster(3);
     const [aborted, request] = [s.caller(), { name: "a", ttlMs: 60_000 }];
     s.result(aborted.call("lock.acquire", request));
+    upgrade();
+    expect(s.machines.map(machine => machine.entryFormat)).toEqual([6, 6, 6]);
     aborted.connection.close(true);
     s.loop.advance(100);
     expect(s.code(s.caller().call("lock.acquire", request))).toBe("ok");
   });
 
-  test("a node that doubts its clock serves claims", () => {
+  test("a node that doubts its clock serves a claim with the first entry in a newer format", () => {
     const s = new JobWorld({}, 1);
     s.wallAheadMs[0] = 8 * 3_600_000;
     s.at(11);
+    upgrade();
+    expect(s.machines[0]?.entryFormat).toBe(6);
     expect(s.worker("a").claim().slot).toBe(s.zeroMs + 10_000);
   });
 

@@ -1,5 +1,5 @@
 /** Findings about the budgets that all programs share. */
-import { type Budget, type BudgetName, type ObservedState, SINCE } from "../../../state/index.js";
+import type { Budget, BudgetName, ObservedState } from "../../../state/index.js";
 import {
   type Finding,
   type FindingCode,
@@ -182,7 +182,7 @@ function reportOf(
     uses(percent, budget),
     ...(parts.length === 0 ? [] : [largestText(parts)]),
     `At the limit, ${stops}.`,
-    ...(name === "state" ? [state.entryFormat < SINCE.reserve ? NO_RESERVE : RESERVE] : []),
+    ...(name === "state" ? [RESERVE] : []),
   ];
   const isHidden = largest !== undefined && largest.name !== all[0]?.name;
   const specific = largest && consumerAdvice(state, moment, largest);
@@ -201,7 +201,6 @@ const largestText = (parts: readonly string[]): string =>
     : `The largest consumers are ${parts.slice(0, -1).join(", ")} and ${parts.at(-1)}.`;
 
 const RESERVE = "Locks, leases, jobs and logins then use a reserve.";
-const NO_RESERVE = "New locks fail too, until every member is upgraded.";
 const ASK_ADMINISTRATOR = "An administrator sees all names in holdfast why.";
 
 const unnamed = (one: Consumer): Consumer => ({ ...one, name: "" });

@@ -16,7 +16,6 @@ import {
   MAX_PERIODS,
   nextRunDeadlineMs,
   type PassedTimes,
-  SINCE,
 } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
@@ -206,8 +205,6 @@ export class JobScheduler {
     // Periods accumulate during the wait, and the job can store only a limited number.
     if (job.periods.length >= MAX_PERIODS / 2) return false;
     const { lastKeepAlives, machine } = this.#ports.core();
-    // Earlier formats forget that a claim blocked the job if its holder finishes meanwhile.
-    if (machine.entryFormat < SINCE.endOfBlock) return false;
     return blockingLeases(machine.state, job).some(lease => lastKeepAlives.isUnproven(lease));
   }
 
@@ -224,12 +221,8 @@ export class JobScheduler {
       });
     };
     const proposer = { caller: OF_CLUSTER, applied: settled, failed: settled };
-    // A data directory of an old release keeps its format until a new entry has been applied.
-    const next =
-      core.machine.entryFormat < SINCE.nextRunTime
-        ? {}
-        : { nextMs: due.map(({ nextMs }) => nextMs) };
-    const command = { kind: "job.due", nowMs, jobs, ...next } as const;
+    const nextMs = due.map(job => job.nextMs);
+    const command = { kind: "job.due", nowMs, jobs, nextMs } as const;
     const refused = core.propose(command, null, proposer, true, term);
     if (refused !== null) settled();
     return refused === null;

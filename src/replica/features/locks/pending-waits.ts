@@ -44,7 +44,6 @@ import {
   requestKeyOf,
   requestPosition,
   requestStatus,
-  SINCE,
   type StateMachine,
   type WaitingResult,
 } from "../../../state/index.js";
@@ -217,10 +216,7 @@ export class PendingWaits {
     connection: Listener | null = null,
     done: (failure: Failure | null) => void = failure => this.#retryRelease(key, failure),
   ): void {
-    const release: Command =
-      this.#core.machine.entryFormat < SINCE.giveBack
-        ? { kind: "lock.release", grant: { key } }
-        : { kind: "lock.giveBack", key };
+    const release: Command = { kind: "lock.giveBack", key };
     const caller = OF_CLUSTER;
     const proposer = { connection, caller, applied: () => done(null), failed: done };
     const refused = this.#core.propose(release, null, proposer, true);

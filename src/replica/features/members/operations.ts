@@ -5,7 +5,6 @@
 
 import type { ParamsOf } from "holdfast-protocol";
 import { formatNodeId } from "../../../base/ids.js";
-import { SINCE } from "../../../state/index.js";
 import type { CoordinatorStatus, Failure } from "../../coordinator/index.js";
 import type { Handler, PendingCall } from "../../kernel/calls/call.js";
 import { needing, type Operations } from "../../kernel/calls/operation.js";
@@ -85,18 +84,12 @@ type Refusable = Pick<PendingCall<"cluster.add">, "core" | "context" | "fail"> &
   readonly operation: string;
 };
 
-/** Release 0.6.0 cannot read a standby. An older log advances moments after a leader has started. */
-function standbyFailure({ core }: Refusable, wanted: MemberRequest): Failure | null {
-  const isStandby = wanted.kind === "standby" || (wanted.kind === "add" && wanted.standby === true);
-  return isStandby && core.machine.entryFormat < SINCE.standbys ? starting() : null;
-}
-
 function request(
   call: Refusable,
   wanted: MemberRequest,
   succeed: (reply: Extract<MemberReply, { ok: true }>) => void,
 ): void {
-  const failure = changeFailure(call) ?? standbyFailure(call, wanted);
+  const failure = changeFailure(call);
   if (failure !== null) {
     call.fail(failure);
     return;

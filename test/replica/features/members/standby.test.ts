@@ -4,7 +4,6 @@ import { describe, expect, test } from "vitest";
 import { logIndex, nodeId } from "../../../../src/base/ids.js";
 import type { MemberChange } from "../../../../src/log/port/index.js";
 import { Cluster } from "../../cluster.js";
-import { writeFormat } from "../../older-format.js";
 
 const FAR = nodeId(4);
 const ADD = { name: "far", peerUrls: ["http://far:2380"], standby: true };
@@ -61,17 +60,6 @@ describe("a request for a standby", () => {
     expect(members.filter(one => "standby" in one)).toMatchObject([
       { name: "n4", role: "learner", standby: true },
     ]);
-  });
-
-  test("is rejected until the log has a format that supports it", () => {
-    writeFormat(7);
-    const { s, asked } = withStandby();
-    const client = s.client(2);
-    for (const call of [client.call("cluster.add", ADD), client.call("cluster.update", MARK)]) {
-      expect(s.code(call)).toBe("UNAVAILABLE");
-      expect(JSON.stringify(call.outcome)).toContain("nothing was done, so retry");
-    }
-    expect(asked).toEqual([]);
   });
 });
 
