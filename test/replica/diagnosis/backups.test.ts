@@ -97,17 +97,16 @@ test("the times are thinned, bounded and stored whenever they change", () => {
   expect(times.until(200 * HOUR).at(-1)).toBe(201 * HOUR);
 });
 
-test("the times are incomplete before a majority has reported, and beside release 0.7.0", () => {
+test("the times are incomplete before a majority has reported", () => {
   const members = [1, 2, 3, 4, 5, 6].map(
     id => ({ id: nodeId(id), role: id > 3 ? "learner" : "voter" }) as LogMember,
   );
   const times = new BackupTimes();
-  const afterReport = (id: number, report: object = { backupTimesMs: [] }): boolean => {
-    times.merge(new Map([[nodeId(id), report]]));
+  const afterReport = (id: number): boolean => {
+    times.merge(new Map([[nodeId(id), { backupTimesMs: [] }]]));
     return times.isComplete(members);
   };
   expect([afterReport(1), afterReport(4), afterReport(2)]).toEqual([false, false, true]);
-  expect([afterReport(3, {}), afterReport(1), afterReport(3)]).toEqual([false, false, true]);
 });
 
 test("incomplete times cause no finding", () => {

@@ -1,11 +1,9 @@
 /** The comparison of the members' states, and what the operator learns of a difference. */
 import { describe, expect, it } from "vitest";
-import { Reader, Writer } from "../../../src/base/codec.js";
 import { nodeId } from "../../../src/base/ids.js";
 import type { LogMember } from "../../../src/log/port/index.js";
 import { NODE_REPORT } from "../../../src/replica/diagnosis/members/node-report.js";
 import { StateComparison } from "../../../src/replica/diagnosis/members/state-comparison.js";
-import { nodeBytes } from "../../../src/server/ports/index.js";
 import { Cluster } from "../cluster.js";
 
 const MINUTE = 60_000;
@@ -60,16 +58,6 @@ describe("the comparison", () => {
     expect(verdict("vvv", ["abc", "abc", "--c"], comparison)).toBe("");
     expect(verdict("vvv", ["abc", "abc", "--x"], comparison)).toBe("n3");
     expect(verdict("vv", ["abc", "abc"], comparison)).toBe("");
-  });
-
-  it("reads the report of a member that runs 0.7.0", () => {
-    const report = { appliedIndex: 1, blockedMs: 0, holders: 0, capacityPercent: 0, workers: [] };
-    const writer = new Writer(nodeBytes);
-    NODE_REPORT.writeReply(writer, report);
-    // The counts of fingerprints, backups and logins, and four numbers about the disk are new.
-    const read = NODE_REPORT.readReply(new Reader(nodeBytes, writer.finish().slice(0, -7)));
-    expect(read).toMatchObject(report);
-    expect(read).not.toHaveProperty("backupTimesMs");
   });
 });
 

@@ -29,8 +29,8 @@ function thinned(timesMs: readonly number[]): number[] {
 export class BackupTimes {
   readonly #store: BackupTimesStore;
   #timesMs: readonly number[];
-  /** Whether each member that has reported since this node's start records its backups. */
-  readonly #records = new Map<NodeId, boolean>();
+  /** The members that have reported since this node's start. */
+  readonly #reported = new Set<NodeId>();
 
   constructor(store = NO_STORE) {
     this.#store = store;
@@ -52,19 +52,14 @@ export class BackupTimes {
   }
 
   merge(reports: ReadonlyMap<NodeId, UsageReport>): void {
-    for (const [id, { backupTimesMs }] of reports)
-      this.#records.set(id, backupTimesMs !== undefined);
+    for (const id of reports.keys()) this.#reported.add(id);
     this.#add([...reports.values()].flatMap(({ backupTimesMs = [] }) => backupTimesMs));
   }
 
-  /**
-   * Returns false if this node may be unaware of recent backups, because it has just started or
-   * because a member runs a release that does not record them.
-   */
+  /** Returns false if this node has just started, and may be unaware of recent backups. */
   isComplete(members: readonly LogMember[]): boolean {
-    if (members.some(({ id }) => this.#records.get(id) === false)) return false;
     const voters = members.filter(({ role }) => role !== "learner");
-    return voters.filter(({ id }) => this.#records.has(id)).length > voters.length / 2;
+    return voters.filter(({ id }) => this.#reported.has(id)).length > voters.length / 2;
   }
 
   #add(timesMs: readonly number[]): void {

@@ -20,9 +20,7 @@ export function writeDiskReport(to: Writer, report: DiskReport): void {
   for (const name of COUNTED) to.count((report[name] ?? -1) + 1);
 }
 
-/** The report of a member that runs 0.7.0 ends before this part. */
 export function readDiskReport(from: Reader): DiskReport {
-  if (from.remaining === 0) return {};
   const report: Partial<Record<(typeof COUNTED)[number], number>> = {};
   for (const name of COUNTED) {
     const value = from.count(name);

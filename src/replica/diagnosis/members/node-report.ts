@@ -22,7 +22,7 @@ export interface NodeHealth extends FreeSpace {
   readonly certificateEnds?: Readonly<Record<string, number>>;
   /** The total validity periods of those certificates in milliseconds, with the same keys. */
   readonly certificateLifetimes?: Readonly<Record<string, number>>;
-  /** The usage and limit of V8's old generation. Older releases report the whole heap. */
+  /** The usage and limit of V8's old generation. */
   readonly heapUsedBytes?: number;
   readonly heapLimitBytes?: number;
   /** Whether the memory budget for clients has rejected or evicted anything in the last minute. */
@@ -125,9 +125,7 @@ function writeFingerprints(to: Writer, { fingerprints = [] }: NodeReport): void 
   }
 }
 
-/** The report of a member that runs 0.7.0 ends before this part. */
 function readFingerprints(from: Reader): Partial<NodeReport> {
-  if (from.remaining === 0) return {};
   const length = from.items("fingerprints", MAX_FINGERPRINTS);
   const fingerprints = Array.from({ length }, () => ({
     index: from.count("index"),
@@ -136,9 +134,7 @@ function readFingerprints(from: Reader): Partial<NodeReport> {
   return length === 0 ? {} : { fingerprints };
 }
 
-/** The report of a member that runs 0.6.0 ends before this part. */
 function readStandbys(from: Reader): Partial<NodeReport> {
-  if (from.remaining === 0) return {};
   const length = from.items("standbys", SHARED_LIMITS.maxMembers);
   const standbys = Array.from({ length }, () => ({
     id: from.count("standby") as NodeId,
@@ -149,15 +145,12 @@ function readStandbys(from: Reader): Partial<NodeReport> {
   return length === 0 ? {} : { standbys };
 }
 
-/** A member that runs 0.9.0 neither sends nor reads this part. */
 function readSnapshotsInRow(from: Reader): Partial<NodeReport> {
-  const snapshotsInRow = from.remaining === 0 ? 0 : from.count("snapshotsInRow");
+  const snapshotsInRow = from.count("snapshotsInRow");
   return snapshotsInRow === 0 ? {} : { snapshotsInRow };
 }
 
-/** A member that runs 0.9.0 neither sends nor reads this part. */
 function readLifetimes(from: Reader, purposes: readonly string[]): Partial<NodeReport> {
-  if (from.remaining === 0) return {};
   const all = purposes.map(purpose => [purpose, from.count("lifetimeMs")] as const);
   return { certificateLifetimes: Object.fromEntries(all.filter(([, ms]) => ms > 0)) };
 }

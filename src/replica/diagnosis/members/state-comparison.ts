@@ -1,7 +1,7 @@
 /**
  * Compares the fingerprints in the members' reports. The result for two members stands until they
  * report another common index, so a difference stays known while a member is slow, down or has just
- * restarted. A member without fingerprints, such as one that runs 0.7.0, is compared with no other.
+ * restarted. A member without fingerprints is compared with no other.
  */
 import type { NodeId } from "../../../base/ids.js";
 import type { LogMember } from "../../../log/port/index.js";

@@ -5,7 +5,7 @@ import type { Reader, Writer } from "../../../base/codec.js";
 export const MAX_BACKUP_TIMES = 400;
 
 export interface UsageReport {
-  /** See `BackupTimes`. Absent if the member does not record backups. */
+  /** See `BackupTimes`. */
   readonly backupTimesMs?: readonly number[];
   /** See `RejectedLogins`. */
   readonly rejectedLogins?: number;
@@ -18,9 +18,7 @@ export function writeUsageReport(to: Writer, report: UsageReport): void {
   to.count(rejectedLogins);
 }
 
-/** The report of a member that runs 0.7.0 ends before this part. */
 export function readUsageReport(from: Reader): UsageReport {
-  if (from.remaining === 0) return {};
   const length = from.items("backups", MAX_BACKUP_TIMES);
   const backupTimesMs = Array.from({ length }, () => from.count("backupMs"));
   return { backupTimesMs, rejectedLogins: from.count("rejectedLogins") };
