@@ -5,7 +5,6 @@ import { decodeFrame } from "../../clients/typescript/core/protocol/codec.js";
 import { keepingMarks } from "../../clients/typescript/core/protocol/marks.js";
 import { FieldCodec } from "../../src/api/calls/byte-strings.js";
 import { decodeMsgpack, decodeRequests, encodeMsgpack } from "../../src/api/websocket/msgpack.js";
-import { restoreMark } from "../../src/replica/host/dispatch/marked-keys.js";
 import { nodeBytes } from "../../src/server/ports/index.js";
 
 const LONG = `\ufeff${"x".repeat(62)}`;
@@ -94,22 +93,4 @@ test("the client sends values, cursors and the keys of grants as bytes", () => {
     expect(keepingMarks("kv.put", { [field]: LONG }, false)).toEqual({ [field]: bytes });
   const plain = { key: "a", items: [{ value: SHORT }] };
   expect(keepingMarks("kv.put", plain, true)).toBe(plain);
-});
-
-test("a key's mark is restored only for a grant that exists under no other key", () => {
-  const key = LONG.slice(1);
-  const after = (op: string, params: object, stored: Record<string, object>) => {
-    const kv = new Map(Object.entries(stored));
-    restoreMark({ state: { kv } } as never, op, params);
-    return params;
-  };
-  const [marked, grant] = [asBytes(LONG), { [asBytes(LONG)]: { request: {} } }];
-  expect(after("lock.release", { key }, grant)).toEqual({ key: marked });
-  expect(after("kv.put", { key, heldBy: { key } }, grant)).toEqual({
-    key,
-    heldBy: { key: marked },
-  });
-  expect(after("kv.delete", { key }, grant)).toEqual({ key });
-  expect(after("lock.release", { key }, { [marked]: { request: null } })).toEqual({ key });
-  expect(after("lock.release", { key }, { ...grant, [key]: {} })).toEqual({ key });
 });

@@ -6,13 +6,10 @@ import { maskSecrets } from "holdfast-protocol";
 import { type GrantRef, lockNameOf, type ReadonlyState } from "../../../state/index.js";
 
 const PRIVATE_NOTE = "the function failed";
-/**
- * The beginnings of the notes that the command line and the libraries write themselves. Releases up
- * to 0.5.0 write "CMD".
- */
+/** The beginnings of the notes that the command line and the libraries write themselves. */
 const HARMLESS = [
-  /^(?:the command|CMD)'s exit code was \d+/,
-  /^(?:the command|CMD) cannot be started/,
+  /^the command's exit code was \d+/,
+  /^the command cannot be started/,
   /^the run exceeded its time limit (?:\(max_?run\) )?of \d[\d.hms]*(?: s\b)?/i,
 ];
 

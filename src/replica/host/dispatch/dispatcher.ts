@@ -12,7 +12,6 @@ import { denialOfCall } from "../../kernel/permissions/authorize.js";
 import { isCheckedOnlyOnce, leasesOf } from "../../kernel/permissions/operation-permissions.js";
 import type { ExpensiveCall } from "../../kernel/reads/expensive-reads.js";
 import { cancelled, starting } from "../../kernel/results/failure.js";
-import { restoreMark } from "./marked-keys.js";
 import { OPERATIONS } from "./table.js";
 import { workingBytes } from "./working-bytes.js";
 
@@ -160,7 +159,6 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
   }
   const run = (): void => {
     if (!call.begin()) return;
-    restoreMark(core.machine, operation, params as object);
     OPERATIONS[operation].run(call, params);
   };
   const { knownLease } = call.context;

@@ -77,14 +77,9 @@ test("a private job's failure note keeps only the exit code or the time limit", 
   const s = new World({ external: true }, 1);
   s.describe({ private: true });
   const limit = "the run exceeded its time limit (maxRun) of 1.5 s";
-  const notes = [
-    "no account for Ana",
-    "CMD's exit code was 7: no account for Ana",
-    limit,
-    "the command's exit code was 8: Ana",
-  ];
+  const notes = ["no account for Ana", limit, "the command's exit code was 8: Ana"];
   expect(notes.map((note, at) => s.storedNote(10 * (at + 1), note))).toEqual([
-    ...["the function failed", "CMD's exit code was 7", limit, "the command's exit code was 8"],
+    ...["the function failed", limit, "the command's exit code was 8"],
   ]);
 });
 
