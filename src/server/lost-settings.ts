@@ -5,7 +5,6 @@
  * evidence that settings are missing.
  */
 import { nearest } from "../api/calls/similar.js";
-import { dataDirectoryOf } from "./configuration.js";
 import { ConfigurationError } from "./configuration-error.js";
 import { FLAG_NAMES } from "./flags.js";
 import { namesMembers, type Sources } from "./sources.js";
@@ -40,23 +39,5 @@ export function rejectLostSettings(sources: Sources): void {
   throw new ConfigurationError(
     `${evidence}, so this node would start a new cluster of one. Correct the settings or, if ` +
       "that is intended, name this member in --initial-cluster",
-  );
-}
-
-/**
- * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty
- * directory. This can happen after an upgrade. Releases before 0.4.0 ignored those variables, so
- * the member's data may be in a different directory from the one that the variables select.
- */
-export function rejectMovedDirectory(
-  { flags, withoutEtcdVariables }: Sources,
-  holdsMember: (directory: string) => boolean,
-): void {
-  const [current, former] = [dataDirectoryOf(flags), dataDirectoryOf(withoutEtcdVariables)];
-  if (holdsMember(current) || !holdsMember(former)) return;
-  throw new ConfigurationError(
-    `ETCD_ variables select the empty data directory ${current}, but ${former} holds the data of ` +
-      "a member that ran without them. To keep that member, remove the variables. To start a new " +
-      `member, move ${former} away or set --data-dir`,
   );
 }
