@@ -17,7 +17,7 @@ import { ValueSet } from "./value-set.js";
 export interface Cron extends DayFields {
   /**
    * The expression in lower case, with single spaces between the fields, and without `?` and `0/5`.
-   * This spelling is stored, because any member may lead, and version 0.4.0 rejects those forms.
+   * This spelling is stored, so that another way to write it does not change the job.
    * Only `L` is in upper case, because `l` looks like 1 in a list of jobs.
    */
   readonly text: string;

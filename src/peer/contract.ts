@@ -137,7 +137,10 @@ export interface LogPosition {
    * The number of batches ever written. It never decreases while the node keeps its data directory.
    */
   readonly batches: number;
-  /** True while the node loads a snapshot or a backlog. Releases up to 0.11.0 do not report it. */
+  /**
+   * True while the node loads a snapshot or a backlog. A ping without this field is accepted,
+   * because a node must keep its link to a member that is too old in order to report that member.
+   */
   readonly isLoading?: boolean;
 }
 
@@ -154,7 +157,7 @@ export interface PeerHost {
    * nothing more is read from that peer.
    */
   positionOf(peer: NodeId, position: LogPosition): HandshakeRefusal | null;
-  /** Called when a peer has reached this node at `address`. Peers up to 0.11.0 do not report it. */
+  /** Called when a peer has reached this node at `address`. */
   reachedAt?(address: Address): void;
   /**
    * Decides whether to admit a peer whose cluster and token match. `decide(null)` admits the peer.

@@ -27,10 +27,7 @@ export const FRAME = {
   bulkResult: 20,
 } as const;
 
-/**
- * The byte that follows the number in a ping. Version 0.2.0 uses both connections of a link only
- * after it receives this byte.
- */
+/** The byte that follows the number in a ping. It is always 1, and the receiver skips it. */
 export const READS_BOTH_WAYS = new Uint8Array([1]);
 
 /** The size of a frame's header, which contains the length and checksum of the frame's body. */

@@ -22,7 +22,6 @@ import { decodeRefusal, readHead, readText, readUrls, writeHead, writeUrls } fro
  */
 const MAX_JOINED_BYTES = 1024 * 1024;
 
-/** Version 1 is the request of release 0.2.0, which had no peer URLs. */
 const JOIN_VERSION = 2;
 
 export function encodeJoin(bytes: Bytes, request: JoinRequest): Uint8Array {
@@ -50,7 +49,7 @@ export function decodeJoin(bytes: Bytes, payload: Uint8Array): JoinRequest | num
   return { clusterToken, name, incarnation, peerUrls };
 }
 
-/** Rejects a request of another version. Old releases know no better reason than this one. */
+/** Rejects a request of another version. The reason makes the joining node keep trying. */
 export function unknownJoin(version: number): HandshakeRefusal {
   const message =
     version < JOIN_VERSION

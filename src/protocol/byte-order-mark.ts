@@ -6,9 +6,8 @@
  * Either reading would therefore give one name two locks, so clients and nodes reject such a name.
  * Bytes, and text with a second mark, mean the name with its mark on nodes of every release.
  *
- * A long value that is sent as text loses one mark, because TypeScript clients up to 0.10.0 drop
- * the mark when they read, and could never compare such a value. Current clients send marked values
- * as bytes. Other content keeps its mark.
+ * A long value that is sent as text loses one mark, so that this node and a node of 0.12.0 store
+ * the same value. The client libraries send marked values as bytes. Other content keeps its mark.
  */
 
 export const BYTE_ORDER_MARK = "\ufeff";

@@ -74,15 +74,12 @@ export interface WelcomeMessage {
      * these endpoints for their cluster. Absent up to release 0.12.0.
      */
     readonly linkedUrls?: readonly string[];
-    /** False if the node has no leader or makes no progress. Absent up to release 0.5.0. */
-    readonly serving?: boolean;
+    /** False if the node has no leader or makes no progress. */
+    readonly serving: boolean;
     /** The unit of the client's probe interval and pauses. Absent if the node takes no probes. */
     readonly paceMs?: number;
-    /**
-     * The optional features that the whole cluster supports, such as `itemLabels`. Absent up to
-     * release 0.5.0.
-     */
-    readonly features?: readonly string[];
+    /** The optional features that the whole cluster supports, such as `itemLabels`. */
+    readonly features: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**
      * The status of each lease that the hello listed, in the same order. If both optional fields

@@ -10,7 +10,7 @@ import { type CommandFailure, entryOfSkipped } from "../state/index.js";
 import { readAppliedIndex } from "./applied-index.js";
 import { syncDirectory, writeDurably } from "./durable-file.js";
 
-/** Each file lists one id per line. Release 0.3.0 reads and writes `skipped-commands` too. */
+/** Each file lists one id per line. */
 const FILES: Readonly<Record<RecordKind, string>> = {
   skipped: "skipped-commands",
   failed: "failed-commands",

@@ -89,19 +89,6 @@ describe("the commit index", () => {
       ["commit", 2],
     ]);
   });
-
-  test("is sent at once to a follower of version 0.5.0 that allows delays", () => {
-    const raft = lead();
-    const commitsAfterAcknowledgement = (): number => {
-      const ready = raft.take();
-      raft.persisted(ready.term, ready.lastIndex);
-      raft.step({ ...holds(ready.lastIndex, 1), hintIndex: logIndex(0) } as Message);
-      return raft.take().messages.filter(({ type }) => type === "commit").length;
-    };
-    expect(commitsAfterAcknowledgement()).toBe(1);
-    raft.propose([bytesOf("x")]);
-    expect(commitsAfterAcknowledgement()).toBe(1);
-  });
 });
 
 describe("durability", () => {

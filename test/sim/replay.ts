@@ -16,7 +16,7 @@ const MAX_ENTRY_MS = 50;
 export interface ReplayOptions {
   /** How long the replay takes, if the log has enough entries. Default: no time. */
   readonly replayMs?: number;
-  /** The node rejects forwarded commands during the replay, as release 0.3.0 does. */
+  /** The node rejects forwarded commands during the replay, without losing its term. */
   readonly rejectsCommands?: boolean;
 }
 
@@ -42,7 +42,7 @@ export class Replay {
     this.#process.waitFor(this.#entryMs);
   }
 
-  /** The reply of release 0.3.0 to this request; null if the replica is to handle the request. */
+  /** The rejection of this request, or null if the replica is to handle the request. */
   rejection(request: Uint8Array): Uint8Array | null {
     if (this.#isOver || this.#options.rejectsCommands !== true) return null;
     const code = readRpc(new Reader(nodeBytes, request));

@@ -1,7 +1,7 @@
 /**
  * Disconnects a client whose streams have gone stale, if the client cannot notice that itself.
- * HTTP clients and libraries up to release 0.5.0 send no probes, and would watch a cut-off node
- * forever. Each connection has its own timer, so the clients do not all reconnect at once.
+ * A client that sends no probes, such as an HTTP client, would watch a cut-off node forever. Each
+ * connection has its own timer, so the clients do not all reconnect at once.
  */
 import type { Cancel, Clock } from "../../base/ports.js";
 import type { Coordinator } from "../../replica/coordinator/index.js";

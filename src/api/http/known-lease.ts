@@ -1,7 +1,4 @@
-/**
- * Reads the lease with which a write identifies its cluster. It is a header because nodes before
- * 0.8.0 ignore a header, whereas they would reject a parameter.
- */
+/** Reads the header with the lease by which a write identifies its cluster. */
 import type { FastifyRequest } from "fastify";
 import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { Lease } from "holdfast-protocol/schemas";

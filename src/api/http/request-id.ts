@@ -1,7 +1,6 @@
 /**
  * Reads the request ID of a write, under which the cluster stores the response for retries. The ID
- * is either an `Idempotency-Key` header, or `client` and `id` in the query string. The numbered form
- * uses the query string because older nodes reject it there, and would ignore a header.
+ * is either an `Idempotency-Key` header, or `client` and `id` in the query string.
  */
 import type { FastifyRequest } from "fastify";
 import { LIMITS, OPERATION_TABLE, type OperationName } from "holdfast-protocol";

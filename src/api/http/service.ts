@@ -80,10 +80,7 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
   });
 }
 
-/**
- * Responds for a node that can serve clients. The condition is a parameter instead of a path of its
- * own, because older releases ignore the parameter, so that one probe works with every image.
- */
+/** Responds for a node that can serve clients. `linked=true` also requires its links to voters. */
 function readyIfLinked(context: ApiContext, request: FastifyRequest, reply: FastifyReply): void {
   const needsLinks = /[?&]linked=true(&|$)/.test(request.originalUrl);
   const awaited = needsLinks ? context.coordinator.awaitedVoters() : [];

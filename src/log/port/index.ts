@@ -160,14 +160,13 @@ export type MemberChange =
       readonly kind: "add";
       /**
        * The member's name. If it is empty, the member is identified by its peer URLs and takes the
-       * name that its process is started with. Members that run version 0.2.0 cannot read a
-       * configuration that contains an empty name or `becomesVoter`.
+       * name that its process is started with.
        */
       readonly name: string;
       readonly peerUrls: readonly string[];
       /** If set, the leader promotes the learner once the learner has caught up. */
       readonly becomesVoter?: true;
-      /** Only members that support entry format 8 can read a configuration with a standby. */
+      /** If set, the member stays a learner. */
       readonly standby?: true;
     }
   /**

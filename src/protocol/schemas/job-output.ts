@@ -1,7 +1,7 @@
 /**
  * The description of a job, and the command and output of its attempts. Workers store them with
- * calls of their own and ignore failures. If they were fields of `slot.finish`, an older node would
- * reject the call, and the finished run would be repeated.
+ * calls of their own and ignore failures. If they were fields of `slot.finish`, a rejected text
+ * would fail that call, and the finished run would be repeated.
  */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";

@@ -117,9 +117,7 @@ const queue = {
     ),
   ),
   claimable: Type.Optional(
-    count(
-      "The ready items that all limits and pauses allow to be claimed now. Absent before release 0.9.0.",
-    ),
+    count("The ready items that all limits and pauses allow to be claimed now."),
   ),
   tenantCount: Type.Optional(
     count("The number of tenants with items, limits of their own or recent claims, if any.", 1),
@@ -141,7 +139,7 @@ const queue = {
         by: Type.Optional(text("Who paused the queue.")),
         why: Type.Optional(remark("Why.")),
       },
-      "Present while the queue is paused, unless it was paused by version 0.2.0.",
+      "Present while the queue is paused, unless the stored pause lacks these details.",
     ),
   ),
   rate: Type.Optional(

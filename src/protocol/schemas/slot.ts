@@ -105,7 +105,7 @@ const Run = record({
   progress: Type.Optional(remark("Progress, as reported by the holder.")),
   heldMs: Type.Optional(
     count(
-      "How long the run took, or has taken so far. Absent for some runs that version 0.1.0 recorded.",
+      "How long the run took, or has taken so far. Absent if the stored record lacks the duration.",
     ),
   ),
   endedAtMs: Type.Optional(

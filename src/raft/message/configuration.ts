@@ -22,7 +22,7 @@ const FIRST_VERSION = 1;
 const SECOND_VERSION = 2;
 /** The format version that adds automatically promoted learners and unnamed members. */
 const THIRD_VERSION = 3;
-/** The newest format version. It adds standbys, and was introduced with log entry format 8. */
+/** The newest format version. It adds standbys. */
 const VERSION = 4;
 const FIXED_BYTES = 1 + 2 + 2;
 /** A role is encoded as its index in this array. */
@@ -37,10 +37,7 @@ const STANDBY = 4;
 const MAX_URLS = 255;
 const MAX_MEMBERS = 0xffff;
 
-/**
- * Returns the oldest format version that can encode the configuration. Older releases can then
- * still read the data of a cluster whose membership never changed.
- */
+/** Returns the oldest format version that can encode the configuration. */
 function versionOf({ members, removed }: Configuration): number {
   if (members.some(isStandby)) return VERSION;
   if (members.some(member => member.name === "" || isFutureVoter(member))) return THIRD_VERSION;

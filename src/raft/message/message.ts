@@ -79,7 +79,6 @@ export interface AppendReply {
    * term at that index.
    *
    * If the append was accepted, the leader ignores the field and the follower must repeat `index`.
-   * In version 0.5.0, a follower sends 0 to allow its leader to delay messages to it.
    */
   readonly hintIndex: LogIndex;
   readonly hintTerm: Term;

@@ -69,9 +69,8 @@ export function withoutDiscovery({
 
 /**
  * Returns the stored discovery result, or null if there is none. A damaged file also counts as
- * missing. Version 0.2.0 wrote the file without syncing it, so a machine crash may have damaged it.
- * Ignoring the file is safe, because either discovery finds the same members again or the log
- * already lists them.
+ * missing. Ignoring the file is safe, because either discovery finds the same members again or the
+ * log already lists them.
  */
 function foundBefore(file: string): Found | null {
   let text: string;

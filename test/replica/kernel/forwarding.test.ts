@@ -8,7 +8,7 @@ import { Cluster } from "../cluster.js";
 
 const PUT = { key: "a", value: "b" };
 
-/** The leader rejects forwarded commands, as 0.3.0 does at a start, until the result is called. */
+/** The leader rejects forwarded commands until the result is called. */
 function rejectCommands(s: Cluster): () => void {
   const { host } = s.log(1);
   const onRequest = host.onRequest.bind(host);

@@ -14,10 +14,7 @@ const MAX_LONG_POLLS = 2_000;
  */
 const FASTEST_MS = 300;
 const PER_POLL_MS = 10;
-/**
- * A poll responds after this time at the latest, because clients up to release 0.5.0 abandon a node
- * that is silent for 4 s.
- */
+/** A poll responds after this time at the latest, even if nothing has changed. */
 const REFRESH_MS = 2_500;
 
 export class LongPolls {

@@ -9,7 +9,7 @@ import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { Failure } from "../../coordinator/index.js";
 import type { Method } from "../../kernel/rpc/method.js";
 import { RPC } from "../../kernel/rpc/wire.js";
-import type { Addition, MemberReply, MemberRequest, MemberView } from "./request.js";
+import type { MemberReply, MemberRequest, MemberView } from "./request.js";
 
 /** The limit for member ids, names and URLs. The API accepts nothing longer. */
 const MAX_TEXT_BYTES = 1024;
@@ -17,10 +17,7 @@ const MAX_URLS = 64;
 const MAX_MESSAGE_BYTES = 64 * 1024;
 const MAX_DETAILS = 16;
 
-/**
- * A kind is encoded as its index in this list. Version 0.2.0 can read only the kinds before
- * `add-as`. The kinds from `add-standby` on, and the role `standby`, need entry format 8.
- */
+/** A kind is encoded as its index in this list, so the order must not change. */
 const KINDS = [
   "add",
   "promote",
@@ -36,7 +33,7 @@ const ROLES = ["voter", "learner", "leaving", "standby"] as const;
 function kindOf(request: MemberRequest): (typeof KINDS)[number] {
   if (request.kind !== "add") return request.kind;
   if (request.standby === true) return "add-standby";
-  return needsNewestMembers(request) ? "add-as" : "add";
+  return request.name === "" || request.becomesVoter === true ? "add-as" : "add";
 }
 
 function writeRequest(to: Writer, request: MemberRequest): void {
@@ -71,10 +68,6 @@ function readRequest(from: Reader): MemberRequest {
   from.end("members request");
   return request;
 }
-
-/** True if members that run 0.2.0 can read neither the request nor the resulting configuration. */
-const needsNewestMembers = ({ name, becomesVoter }: Addition): boolean =>
-  name === "" || becomesVoter === true;
 
 function readParts(from: Reader): MemberRequest {
   const kind = KINDS[from.u8("members.kind")];

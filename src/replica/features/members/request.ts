@@ -13,9 +13,7 @@ export type MemberRequest =
   | { readonly kind: "transfer"; readonly to: string | null }
   | { readonly kind: "update"; readonly member: string; readonly peerUrls: readonly string[] };
 
-/**
- * A request to add a member. Members that run 0.2.0 cannot read an empty name or `becomesVoter`.
- */
+/** A request to add a member. */
 export interface Addition {
   readonly kind: "add";
   /** If empty, the member is identified by its URLs and takes the name that it is started with. */
@@ -23,7 +21,7 @@ export interface Addition {
   readonly peerUrls: readonly string[];
   /** The member is promoted automatically once it has caught up. */
   readonly becomesVoter?: true;
-  /** The member stays a learner. Requires entry format 8. */
+  /** The member stays a learner. */
   readonly standby?: true;
 }
 

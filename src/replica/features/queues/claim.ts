@@ -80,7 +80,6 @@ function itemsOf(
       const shown = items.map(item => shownItem(item, core.machine.clusterTimeMs));
       const result = { items: shown, lease, ttlMs, remainingMs };
       if (!isSuspect(core, name, lease)) return result;
-      // The clients of 0.7.0 pause whenever they see this field.
       const othersClaimed = claimedByOthers(core.machine.state, name, lease) || undefined;
       return { ...result, isFailing: true, ...given({ othersClaimed }) };
     },

@@ -31,8 +31,8 @@ type Item = ResultOf<"queue.items">["items"][number];
 type Group = ResultOf<"queue.groups">["groups"][number];
 
 /**
- * Clients of release 0.10.0 stop at an empty page, so a call that they can make searches until its
- * page is full. Other calls get a cursor.
+ * A caller that pages with `afterId` continues after the page's last item, and cannot get past an
+ * empty page. Such a call therefore searches until its page is full. Other calls get a cursor.
  */
 const usesCursor = ({ state, newestFirst, cursor }: ParamsOf<"queue.items">): boolean =>
   isSearchedState(state) || newestFirst === true || cursor !== undefined;
@@ -84,8 +84,8 @@ function itemViewer(core: ReplicaCore, name: string): (item: QueueItem) => Item 
   return item => {
     const { id, dedupeKey } = item;
     const key = dedupeKey === "" ? undefined : state.workQueues.takenKey(queue, dedupeKey);
-    // Released programs push a listed item's fields again, and a key would make that push a
-    // duplicate. Those programs use no mode, so only keys with a mode are listed.
+    // A program may push a listed item's fields again, and a key without a mode would make that
+    // push a duplicate. Only keys with a mode are therefore listed.
     const hasKey = key !== undefined && [key.id, key.supersededId, key.earlierId].includes(id);
     const isListed = hasKey && key.untilFinished === true;
     const isSuperseded =

@@ -69,7 +69,7 @@ export const pushOf = (params: ParamsOf<"queue.push">) => ({
   items: ("items" in params ? params.items : [params]).map(withoutEmptyLabels),
 });
 
-/** Empty labels mean the same as no labels, so they do not require format 7. */
+/** Empty labels mean the same as no labels. */
 function withoutEmptyLabels(item: PushedItem): PushedItem {
   if (item.labels === undefined || Object.keys(item.labels).length > 0) return item;
   const { labels: _, ...rest } = item;

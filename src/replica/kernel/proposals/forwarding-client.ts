@@ -8,9 +8,8 @@
  * same, a broken connection therefore causes neither reordering nor unknown outcomes. If the leader
  * is deposed, the terms in the log determine the outcomes (see proposals.ts).
  *
- * No rejection is treated as final while the leader stays the same. The reason is that a leader
- * that runs 0.3.0 answers "not the leader" while it replays its log at startup, and then serves
- * without a new term.
+ * No rejection is treated as final while the leader stays the same. A follower that waited for a
+ * new term could otherwise stay blocked under a healthy leader.
  */
 import { Reader, Writer } from "../../../base/codec.js";
 import type { NodeId } from "../../../base/ids.js";

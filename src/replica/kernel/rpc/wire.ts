@@ -11,7 +11,7 @@ export const RPC = {
   remaining: 4,
   members: 5,
   entryFormat: 6,
-  // Releases 0.3.0 and 0.4.0 use the code 7.
+  // The code 7 is retired.
   lastKeepAlives: 8,
   silentLeases: 9,
   nodeReport: 10,
@@ -20,19 +20,14 @@ export const RPC = {
   skipReport: 20,
   wallClock: 30,
   pastFindings: 40,
-  /** Nodes that run 0.4.0 do not answer the following requests. */
   keepAliveWithDeadlines: 50,
   clusterTime: 51,
-  /** Nodes that run 0.5.0 do not answer the following requests. */
   offerToLead: 70,
   keepLeadership: 71,
-  /** Nodes that run 0.7.0 do not answer the following requests. */
   enforcedRevision: 80,
   uncheckedKeepAlive: 81,
   enforcementBegan: 82,
-  /** Nodes that run 0.8.0 do not answer the following requests. */
   openFormat: 90,
-  /** Nodes that run 0.10.0 do not answer the following requests. */
   syncTime: 100,
 } as const;
 
