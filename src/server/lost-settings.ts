@@ -5,6 +5,7 @@
  * evidence that settings are missing.
  */
 import { nearest } from "../api/calls/similar.js";
+import { dataDirectoryOf } from "./configuration.js";
 import { ConfigurationError } from "./configuration-error.js";
 import { FLAG_NAMES } from "./flags.js";
 import { namesMembers, type Sources } from "./sources.js";
@@ -39,5 +40,23 @@ export function rejectLostSettings(sources: Sources): void {
   throw new ConfigurationError(
     `${evidence}, so this node would start a new cluster of one. Correct the settings or, if ` +
       "that is intended, name this member in --initial-cluster",
+  );
+}
+
+/**
+ * Throws ConfigurationError if `ETCD_*` variables would move an existing member to an empty
+ * directory, where it could start an empty cluster. A host that also runs etcd may gain such
+ * variables at any time.
+ */
+export function rejectMovedDirectory(
+  { flags, withoutEtcdVariables }: Sources,
+  holdsMember: (directory: string) => boolean,
+): void {
+  const [current, former] = [dataDirectoryOf(flags), dataDirectoryOf(withoutEtcdVariables)];
+  if (holdsMember(current) || !holdsMember(former)) return;
+  throw new ConfigurationError(
+    `ETCD_ variables select the empty data directory ${current}, but ${former} holds the data of ` +
+      "a member that ran without them. To keep that member, remove the variables. To start a new " +
+      `member, move ${former} away or set --data-dir`,
   );
 }

@@ -19,7 +19,7 @@ import { exitPromptly } from "./exit.js";
 import { type Flags, parseServe } from "./flags.js";
 import { heapBytes } from "./heap.js";
 import { fileWriterTo, LogWriter, writerTo } from "./log-writer.js";
-import { rejectLostSettings } from "./lost-settings.js";
+import { rejectLostSettings, rejectMovedDirectory } from "./lost-settings.js";
 import { rejectMisplacedMember } from "./misplaced-member.js";
 import { NodeFailure, type RunningNode, startNode, VERSION } from "./node.js";
 import { settingsOf } from "./settings.js";
@@ -147,6 +147,7 @@ async function run(sources: Sources): Promise<void> {
   const { flags: given } = sources;
   let node: RunningNode | null = null;
   stopOnSignals(() => node, given.supervised === true);
+  rejectMovedDirectory(sources, holdsMember);
   if (!holdsMember(dataDirectoryOf(given))) rejectMisplacedMember(given);
   // Discovery needs its own logger, because it waits for all members to register and runs before
   // the main logger is created.

@@ -16,6 +16,8 @@ export interface Sources {
   /** The names of the flags whose values come from `ETCD_*` variables. */
   readonly fromEtcdVariables: readonly string[];
   readonly unknownVariables: readonly string[];
+  /** The settings as they would be without any `ETCD_*` variable. */
+  readonly withoutEtcdVariables: Flags;
   /**
    * The name of a variable for the list of members that is set but empty, for example because a
    * template in a systemd unit expanded to nothing.
@@ -60,6 +62,7 @@ export function readSources(given: Flags, variables: Variables = process.env): S
       ...Object.keys(inherited.ofEtcd ?? {}).filter(flag => !(flag in ownOfEtcd)),
     ],
     unknownVariables: [...unknownVariables(variables), ...etcd.unknown],
+    withoutEtcdVariables: given.configFile === undefined ? given : own,
     emptyMemberList: ["HOLDFAST_INITIAL_CLUSTER", "ETCD_INITIAL_CLUSTER"].find(
       name => given.supervised !== true && variables[name]?.trim() === "",
     ),

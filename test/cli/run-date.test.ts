@@ -1,13 +1,9 @@
-/** The date of a run, which the node sends with the claim. */
+/** The date of a run, as a node sends it and as a host computes it for a node that sends none. */
 import type { JobRun, ScheduleOptions } from "holdfast-client";
-import { describe, expect, test, vi } from "vitest";
-import type { Capture } from "../../src/cli/held/capture.js";
-import { runClaimed } from "../../src/cli/held/run-claimed.js";
-import { type Launch, runCommand } from "../../src/cli/job/run-command.js";
+import { describe, expect, test } from "vitest";
+import { dateOfRun } from "../../src/cli/job/run-date.js";
 import { scheduledDate } from "../../src/cron/index.js";
 import { begin } from "../testing/begin.js";
-
-vi.mock("../../src/cli/held/run-claimed.js", () => ({ runClaimed: vi.fn(async () => null) }));
 
 const HOUR_MS = 3_600_000;
 /** These zones are 26 hours apart, so they never have the same date. */
@@ -25,14 +21,18 @@ test.each([
   expect(scheduledDate(Date.parse(time), { cron }, [tz])).toBe(date);
 });
 
-describe("the date from the node", () => {
+describe.each(["the node", "the host"])("the date from %s", source => {
   /** Fails a run in the first zone, declares the other zones, and then repeats the run. */
   async function repeatedAfter(cron: string, zones: readonly (string | undefined)[]) {
     const t = await begin({ nodes: 1 });
     const client = t.connect();
     const schedule = (tz?: string): ScheduleOptions => ({ cron, ...(tz && { tz }) });
-    const runs: { slot: number; date: string | undefined }[] = [];
-    const work = async ({ scheduledAt, scheduledDate: date }: JobRun): Promise<void> => {
+    const runs: { slot: number; date: string }[] = [];
+    const work = async (run: JobRun): Promise<void> => {
+      const { job, scheduledAt, signal } = run;
+      if (source === "the node") expect(run.scheduledDate).toBeDefined();
+      const sent = source === "the node" ? run : { job, scheduledAt, signal };
+      const date = await dateOfRun(client, sent, schedule(zones[0]), () => {});
       if (runs.push({ slot: +scheduledAt, date }) === 1) throw new Error("the first run fails");
     };
     const job = client.schedule("close", schedule(zones[0]));
@@ -70,14 +70,12 @@ test("a zone that cannot have produced the time is passed over, as after a rollb
   expect(scheduledDate(slot + HOUR_MS, times, ["UTC", "America/New_York"])).toBe("2027-01-01");
 });
 
-test.each([
-  ["1970-01-01", []],
-  [undefined, [["warning", expect.stringContaining("HOLDFAST_SCHEDULED_DATE is empty")]]],
-])("a host passes on the date %s, and warns only if the node sent none", async (date, warnings) => {
-  const run = { job: "close", scheduledAt: new Date(0), scheduledDate: date } as JobRun;
-  const host = { shutdown: new AbortController().signal, ttlMs: 1_000, announce: vi.fn() };
-  await runCommand({ options: {} } as Launch, run, host, { capture: {} as Capture });
-  const environment = vi.mocked(runClaimed).mock.lastCall?.[0].options?.env;
-  expect(environment).toMatchObject({ HOLDFAST_SCHEDULED_DATE: date ?? "" });
-  expect(host.announce.mock.calls).toEqual(warnings);
+test("a host that cannot read the definition uses its own, and reports an unknown zone", async () => {
+  const t = await begin({ nodes: 1 });
+  const run = { job: "none", scheduledAt: new Date(0), signal: new AbortController().signal };
+  const warnings: string[] = [];
+  const dateWith = (tz: string) =>
+    t.until(dateOfRun(t.connect(), run, { every: 1_000, tz }, (_, text) => warnings.push(text)));
+  expect([await dateWith(WEST), await dateWith("Mars/Base")]).toEqual(["1969-12-31", ""]);
+  expect(warnings).toEqual([expect.stringContaining("HOLDFAST_SCHEDULED_DATE is empty")]);
 });

@@ -7,7 +7,7 @@ import { ConfigurationError, configurationFrom } from "../../src/server/configur
 import { rejectEtcdData } from "../../src/server/etcd-data.js";
 import { SHARED_FLAGS } from "../../src/server/etcd-variables.js";
 import { FLAG_NAMES } from "../../src/server/flags.js";
-import { rejectLostSettings } from "../../src/server/lost-settings.js";
+import { rejectLostSettings, rejectMovedDirectory } from "../../src/server/lost-settings.js";
 import { readSources, withOrigin } from "../../src/server/sources.js";
 import { IDENTITY_NAME } from "../../src/storage/names.js";
 
@@ -109,4 +109,19 @@ test.each(["ETCD", "HOLDFAST"])("an empty %s_INITIAL_CLUSTER starts no cluster o
   expect(() =>
     rejectLostSettings(readSources({ initialCluster: MEMBERS }, variables)),
   ).not.toThrow();
+});
+
+test("ETCD_ variables do not move a member that has run without them to an empty directory", () => {
+  const start = (given: object, variables: Record<string, string>, existing: string[]) => () =>
+    rejectMovedDirectory(readSources(given, variables), path => existing.includes(path));
+  expect(start({}, { ETCD_DATA_DIR: "new" }, ["default.holdfast"])).toThrow(
+    "default.holdfast holds",
+  );
+  expect(start({}, { ETCD_NAME: "a" }, ["default.holdfast"])).toThrow("a.holdfast");
+  expect(start({ name: "b" }, { ETCD_DATA_DIR: "new" }, ["b.holdfast"])).toThrow(
+    "b.holdfast holds",
+  );
+  expect(start({}, { ETCD_DATA_DIR: "new" }, ["default.holdfast", "new"])).not.toThrow();
+  expect(start({}, { ETCD_DATA_DIR: "new" }, [])).not.toThrow();
+  expect(start({ dataDir: "own" }, { ETCD_NAME: "a" }, ["default.holdfast"])).not.toThrow();
 });

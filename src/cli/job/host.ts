@@ -26,6 +26,7 @@ import { marginMsOf } from "../held/watchdog-protocol.js";
 import { AttemptRecord, isStartFailure, summaryOf } from "./attempt-record.js";
 import { Describer, type JobCommand } from "./describe.js";
 import { type CommandEnd, type Launch, type OutputWatcher, runCommand } from "./run-command.js";
+import { dateOfRun } from "./run-date.js";
 import type { JobSettings } from "./settings.js";
 import { reportSkips } from "./skipped.js";
 
@@ -195,6 +196,7 @@ export class JobHost {
     const record = new AttemptRecord(job.command(), launch.options);
     let end: CommandEnd | null;
     try {
+      const date = await dateOfRun(this.client, run, job.schedule, this.announcerOf(run.job));
       end = await runCommand(
         launch,
         run,
@@ -205,7 +207,7 @@ export class JobHost {
           killMode: job.schedule.killMode,
           announce: this.announcerOf(run.job),
         },
-        { capture: record.capture, watcher: job.watchOutput?.(run) ?? null },
+        { date, capture: record.capture, watcher: job.watchOutput?.(run) ?? null },
       );
     } catch (error) {
       if (!(error instanceof CannotStart)) throw error;

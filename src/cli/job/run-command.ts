@@ -30,6 +30,8 @@ export interface OutputWatcher {
 }
 
 interface AttemptDetails {
+  /** The scheduled date in the job's zone. */
+  readonly date: string;
   readonly capture: Capture;
   readonly watcher?: OutputWatcher | null;
 }
@@ -37,14 +39,10 @@ interface AttemptDetails {
 /** How long to wait for output after CMD has exited. A background process may keep the pipes. */
 const OUTPUT_WITHIN_MS = 1_000;
 
-const NO_DATE =
-  "HOLDFAST_SCHEDULED_DATE is empty, because the node does not know the job's time zone; " +
-  "run the same release and Node.js version on all nodes";
-
-const environmentOf = (run: JobRun): Readonly<Record<string, string>> => ({
+const environmentOf = (run: JobRun, date: string): Readonly<Record<string, string>> => ({
   HOLDFAST_JOB: run.job,
   HOLDFAST_SCHEDULED_AT: isoTime(run.scheduledAt.getTime()),
-  HOLDFAST_SCHEDULED_DATE: run.scheduledDate ?? "",
+  HOLDFAST_SCHEDULED_DATE: date,
   HOLDFAST_SLOT: String(run.scheduledAt.getTime()),
   HOLDFAST_ATTEMPT: String(run.attempt),
   HOLDFAST_LOCK_NAME: run.name,
@@ -57,9 +55,8 @@ export async function runCommand(
   launch: Launch,
   run: JobRun,
   host: Omit<ClaimedRun, "claim" | "what">,
-  { capture, watcher }: AttemptDetails,
+  { date, capture, watcher }: AttemptDetails,
 ): Promise<CommandEnd | null> {
-  if (run.scheduledDate === undefined) host.announce("warning", NO_DATE);
   const pipes: Socket[] = [];
   const closed: Promise<void>[] = [];
   const readOutput = (stdout: Socket, stderr: Socket): void => {
@@ -72,7 +69,7 @@ export async function runCommand(
   };
   const options = {
     ...launch.options,
-    env: { ...launch.options.env, ...environmentOf(run) },
+    env: { ...launch.options.env, ...environmentOf(run, date) },
   };
   const end = await runClaimed(
     { ...launch, options, readOutput },

@@ -135,8 +135,6 @@ export const SINCE = {
   timedItems: 5,
   /** `queue.purge` can be limited to delayed items. */
   purgeDelayed: 5,
-  /** Every member answers a restarted node's request for the history of findings. */
-  historyTransfer: 5,
 
   // Format 6 (0.5.0)
 
@@ -206,8 +204,6 @@ export const SINCE = {
   timedPauses: 6,
   /** An unused claim on a time inside a gap leaves only the gap, except for a pause's last time. */
   unusedClaimInGap: 6,
-  /** Every member answers requests about the deadlines of holds. */
-  holdDeadlines: 6,
 
   // Format 7 (0.6.0)
 
@@ -292,8 +288,6 @@ export const SINCE = {
   heldSequences: 8,
   /** `system.recover` changes the quiet time and ends the hold on sequences. */
   recover: 8,
-  /** The log's configurations may mark a learner as a standby. */
-  standbys: 8,
   /**
    * While access control is enforced, each user has its own responses under a client ID. A request
    * that another user has executed under that ID is rejected.
