@@ -62,9 +62,6 @@ export const LeaseKeepaliveResult = Type.Union([
     paceMs: Type.Optional(
       Type.Integer({ description: "The unit of a WebSocket client's probe interval and pauses." }),
     ),
-    crowded: Type.Optional(
-      flag("True if the node serves a large fleet, whose clients should pace their reconnects."),
-    ),
     stamp: Type.Optional(Stamp),
   }),
 ]);

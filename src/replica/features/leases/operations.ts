@@ -196,7 +196,7 @@ class KeepAlive implements LeaseWaiter {
       return;
     }
     const { stamp } = this.#params;
-    const { subscriptions, keepAlives, serving } = this.#call.core;
+    const { subscriptions, serving } = this.#call.core;
     let shortestMs: number | null = null;
     for (let i = 0; i < replies.length; i++) {
       const [lease, ttlMs] = [this.#asked[i], replies[i]];
@@ -213,9 +213,8 @@ class KeepAlive implements LeaseWaiter {
         const at = next++;
         return this.#one(lease, replies[at], deadlines[at]);
       });
-      const crowded = keepAlives.isCrowded ? { crowded: true } : {};
       const pace = this.#call.connection.takesEvents ? { paceMs: serving.paceMs } : {};
-      this.#call.succeed({ leases, ...crowded, ...pace, ...echoed });
+      this.#call.succeed({ leases, ...pace, ...echoed });
       return;
     }
     const [reply = "forgotten"] = replies;

@@ -5,7 +5,6 @@ import {
   type LeaseRpcOptions,
 } from "../../../../src/replica/features/leases/lease-rpc.js";
 import { REPLICA_LIMITS } from "../../../../src/replica/kernel/limits.js";
-import { Cluster } from "../../cluster.js";
 
 function follower() {
   const calls: string[] = [];
@@ -56,16 +55,4 @@ test("a node counts as crowded only while many keep-alives arrive", () => {
   advance(1000);
   keepAlive("a", true);
   expect(rpc.isCrowded).toBe(false);
-});
-
-test("the response to a keep-alive reports a crowd only while the node is crowded", () => {
-  const s = new Cluster(1);
-  const client = s.client(1);
-  const { lease } = s.result(client.call("lease.grant", { ttlMs: 10_000 }));
-  const keepAlive = () => client.call("lease.keepalive", { leases: [lease] });
-  expect(s.result(keepAlive())).not.toHaveProperty("crowded");
-  for (let n = 0; n < 2 * REPLICA_LIMITS.crowdedKeepAlivesPerSecond; n++) keepAlive();
-  expect(s.result(keepAlive())).toHaveProperty("crowded", true);
-  s.loop.advance(3000);
-  expect(s.result(keepAlive())).not.toHaveProperty("crowded");
 });
