@@ -349,11 +349,6 @@ final class Call implements AutoCloseable {
 
   HoldfastException rejection(Node node, Fields error, boolean asksToRetry) {
     String code = error.text("code");
-    if (code.equals("UNKNOWN_FIELD")
-        && lane != null
-        && error.object("details").text("field").equals("client")) {
-      return temporary(node.toString(), "the Java client needs Holdfast 0.7.0 or newer", null);
-    }
     boolean isTemporary =
         asksToRetry || code.equals("OUTCOME_UNKNOWN") || code.equals("REQUEST_TIMEOUT");
     Credentials credentials = transport.settings.credentials();

@@ -4,9 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
-import java.util.function.UnaryOperator;
 
 /** The cluster's keys. Use {@link Holdfast#call} for other ranges, and for transactions. */
 public final class KeyValueStore {
@@ -71,14 +69,8 @@ public final class KeyValueStore {
    * expireAfter} and {@code heldBy}.
    */
   public String append(String prefix, byte[] value, WriteOption... options) {
-    // Up to release 0.11.0, only the step of a transaction accepts a TTL.
-    UnaryOperator<Fields> asTransaction =
-        params ->
-            Fields.of("success", List.of(Map.of("append", params.with("heldBy", null).map())))
-                .with("heldBy", params.map().get("heldBy"));
-    Fields entry = Fields.of("prefix", prefix).withBytes("value", value);
-    Fields response = write("kv.txn", entry, asTransaction, options);
-    return response.objects("results").get(0).object("append").text("key");
+    return write("kv.append", Fields.of("prefix", prefix).withBytes("value", value), options)
+        .text("key");
   }
 
   /**
@@ -139,16 +131,11 @@ public final class KeyValueStore {
   }
 
   private Fields write(String operation, Fields params, WriteOption... options) {
-    return write(operation, params, UnaryOperator.identity(), options);
-  }
-
-  private Fields write(
-      String operation, Fields params, UnaryOperator<Fields> toRequest, WriteOption... options) {
     String lease = null;
     for (WriteOption option : options) {
       lease = option.lease == null ? lease : option.lease;
       params = params.plus(option.fields);
     }
-    return transport.callOn(lease, operation, toRequest.apply(params), 0);
+    return transport.callOn(lease, operation, params, 0);
   }
 }

@@ -36,10 +36,7 @@ public final class QueueBacklog {
     return (int) fields.number("dead");
   }
 
-  /**
-   * Returns the number of ready items that limits and pauses allow to be claimed now. Nodes before
-   * release 0.9.0 do not report it.
-   */
+  /** Returns the number of ready items that limits and pauses allow to be claimed now. */
   public int claimable() {
     return (int) fields.number("claimable");
   }

@@ -134,8 +134,7 @@ final class QueueContents {
     if (selection.ids != null) {
       return Page.stream(last -> pageOfIds(selection, last.number("id")));
     }
-    // Older nodes reject the parameter even if it is false.
-    Fields params = selection.filter.with("newestFirst", selection.isNewestFirst ? true : null);
+    Fields params = selection.filter.with("newestFirst", selection.isNewestFirst);
     return Stream.iterate(list(params), Objects::nonNull, page -> pageAfter(params, page))
         .map(page -> page.objects("items"))
         .filter(items -> !items.isEmpty());

@@ -70,7 +70,6 @@ public final class WorkerBuilder {
 
   /**
    * With true, a failed item also stores the causes and the first stack frames of its exception.
-   * Nodes older than 0.11.0 quote the frames in findings.
    */
   public WorkerBuilder errorDetails(boolean enabled) {
     requireQueue("errorDetails");

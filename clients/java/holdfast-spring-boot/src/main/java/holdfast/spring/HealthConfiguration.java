@@ -24,8 +24,8 @@ final class HealthConfiguration {
 
   /**
    * Follows {@code @ConditionalOnEnabledHealthIndicator}, except that the default needs a declared
-   * worker. An application of 0.7.0 may use its health endpoint as a liveness probe, and must not
-   * suddenly be restarted in every outage of the cluster.
+   * worker. An application that only takes locks may use its health endpoint as a liveness probe,
+   * and must not be restarted in every outage of the cluster.
    */
   static final class IsEnabled implements ConfigurationCondition {
     @Override

@@ -149,7 +149,7 @@ class ActuatorTest {
     }
   }
 
-  /** An application of 0.7.0 can have such a bean, and start it only under some condition. */
+  /** An application can have such a bean, and start it only under some condition. */
   @Test
   void neitherStartsNorReportsABuilderBean() {
     try (var context = start(WithBuilder.class, Map.of(), "holdfast.endpoints=" + endpoint())) {
