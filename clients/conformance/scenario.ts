@@ -16,11 +16,9 @@ export interface Scenario {
   readonly startsAtFollower?: boolean;
   readonly startsSilent?: boolean;
   readonly unlinked?: boolean;
-  readonly welcomesLast?: boolean;
   readonly paceMs?: number;
-  readonly withoutProbes?: boolean;
+  readonly tooOld?: boolean;
   readonly prefers?: number;
-  readonly crowded?: boolean;
   readonly omitsScheme?: boolean;
   readonly storesKeys?: boolean;
   readonly answersCancels?: boolean;
@@ -176,13 +174,12 @@ export class Player {
   ): Promise<void> {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
     cluster.startsAtFollower = scenario.startsAtFollower === true;
-    cluster.welcomesLast = scenario.welcomesLast === true;
     for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
     cluster.isUnlinked = scenario.unlinked === true;
     cluster.storesKeys = scenario.storesKeys === true;
     cluster.answersCancels = scenario.answersCancels === true;
-    cluster.isCrowded = scenario.crowded === true;
-    cluster.paceMs = scenario.withoutProbes === true ? undefined : (scenario.paceMs ?? 1000);
+    cluster.paceMs = scenario.paceMs ?? cluster.paceMs;
+    if (scenario.tooOld === true) cluster.welcome = { paceMs: undefined };
     const player = new Player(scenario, driver, prefix, cluster);
     try {
       await player.#play(patience);

@@ -144,15 +144,10 @@ export class ScriptedCluster {
   /** If true, the first node that receives a hello is a follower. Otherwise every node leads. */
   startsAtFollower = false;
   leader: ScriptedNode | undefined;
-  /** If true, a keep-alive in the hello's frame is answered before the welcome, as in 0.3.0. */
-  welcomesLast = false;
   /** The number of future connections whose WebSocket handshake is left unanswered. */
   stalls = 0;
   readonly stalled: Stalled[] = [];
-  /** If true, the responses to keep-alives report that the node is crowded. */
-  isCrowded = false;
-  /** Undefined for nodes of release 0.5.0, which state no pace and take no probes. */
-  paceMs: number | undefined;
+  paceMs = 1000;
   isServing = true;
   probes = 0;
   /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
@@ -216,13 +211,10 @@ export class ScriptedCluster {
 
   /** Returns the fields that a welcome and the response to a probe share. */
   paceOf(connection: Connection): Fields {
-    const { paceMs } = this;
-    return paceMs === undefined ? {} : { paceMs, serving: this.isServing && connection.isServing };
+    return { paceMs: this.paceMs, serving: this.isServing && connection.isServing };
   }
 
   probed(id: unknown, connection: Connection): void {
-    if (this.paceMs === undefined)
-      this.rules.violated("a node that states no pace takes no probes");
     this.probes += 1;
     connection.send({ id, ok: this.paceOf(connection) });
   }
@@ -285,7 +277,7 @@ export class ScriptedCluster {
     const ok = healthyAnswer(op, { ...params, token }, () => ++this.#revision);
     if (op !== "lease.keepalive") return ok;
     const leases = (ok.leases as Fields[]).map(one => this.ended(one.lease) ?? one);
-    return { ...ok, leases, paceMs: this.paceMs, crowded: this.isCrowded ? true : undefined };
+    return { ...ok, leases, paceMs: this.paceMs };
   }
 
   /**
@@ -356,9 +348,8 @@ export class ScriptedNode {
       connection.hello = hello;
       connection.renewsAtOnce = frame.some(({ op }) => op === "lease.keepalive");
     }
-    const isWelcomeLast = cluster.welcomesLast && connection.renewsAtOnce;
     connection.together(() => {
-      if (hello !== undefined && !isWelcomeLast) this.#welcome(connection);
+      if (hello !== undefined) this.#welcome(connection);
       for (const message of frame) {
         if (!cluster.rules.accepts(message, connection.hello, connection.isText)) continue;
         if (message.cancel !== undefined) cluster.cancel(Number(message.cancel), connection);
@@ -368,7 +359,6 @@ export class ScriptedNode {
         cluster.receive({ id, op, params, connection, atMs: performance.now(), isTaken: false });
       }
     });
-    if (hello !== undefined && isWelcomeLast) this.#welcome(connection);
   }
 
   #welcome(connection: Connection): void {
@@ -387,7 +377,7 @@ export class ScriptedNode {
     const known = { v: 1, clusterId: "c1", nodeId: this.id, leader, leaderUrls: [url], leases };
     const linked = cluster.isUnlinked ? {} : { linkedUrls: cluster.endpoints };
     const stated = { ...cluster.paceOf(connection), ...cluster.welcome, ...this.welcome };
-    return { ...known, ...linked, limits: {}, ...stated };
+    return { ...known, ...linked, features: ["itemLabels"], limits: {}, ...stated };
   }
 
   /** Elects another node. A client that dialled both nodes at once must not end up there. */

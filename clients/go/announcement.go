@@ -13,9 +13,8 @@ const (
 )
 
 // An announcement is a call with which a worker tells the cluster something that only operators
-// need. The call never delays or fails the worker. An older node does not know the operation, and a
-// cluster stores nothing until all members are upgraded, so the call is retried with growing delays
-// until the cluster has stored it.
+// need. The call never delays or fails the worker. The cluster may be unreachable or have no room,
+// so the call is retried with growing delays until the cluster has stored it.
 type announcement struct{ cancel context.CancelFunc }
 
 // send replaces any earlier announcement. The retries stop when the worker stops claiming.

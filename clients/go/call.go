@@ -52,8 +52,6 @@ type call struct {
 	traits traits
 	policy callPolicy
 	params []byte
-	// labelled is params with an interceptor's labels. It is sent if the cluster can store them.
-	labelled []byte
 	// onPosition, if set, is called with the lock held while the caller is waiting.
 	onPosition func([]LockHolder)
 	// onRetry, if set, is called with the lock held for each rejection that leads to a retry.

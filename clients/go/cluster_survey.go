@@ -73,7 +73,7 @@ func (s *survey) ask(t surveyTarget) {
 		}
 		s.c.locked(s.ctx, func() {
 			s.pending--
-			if w != nil && w.Leader != "" && w.isServing(true) && w.ClusterID != noCluster {
+			if w != nil && w.Leader != "" && w.Serving && w.ClusterID != noCluster {
 				s.clusters[w.ClusterID] = append(s.clusters[w.ClusterID], s.c.nodeAt(t))
 			}
 			s.onAnswer()

@@ -73,7 +73,7 @@ func (n *grantingNode) respond(r *request) bool {
 	switch {
 	case r.Hello != nil:
 		n.latest["hello"] = r
-		welcome := fields{"clusterId": fmt.Sprint(n.restores), "leader": "1", "paceMs": 60_000}
+		welcome := fields{"clusterId": fmt.Sprint(n.restores), "leader": "1", "serving": true, "paceMs": 60_000}
 		if n.endedLease != nil {
 			welcome["leases"] = []fields{ended}
 		}

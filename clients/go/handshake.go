@@ -39,25 +39,24 @@ func (c *Client) greet(ctx context.Context, cn *conn) error {
 	if err := cn.ws.Write(ctx, websocket.MessageText, append(frame, ']')); err != nil {
 		return err
 	}
-	var early []message
+	var messages []message
 	for cn.welcome == nil {
-		messages, _, err := cn.read(ctx)
-		if err != nil {
+		if messages, _, err = cn.read(ctx); err != nil {
 			return err
 		}
 		for _, m := range messages {
-			switch {
-			case m.Welcome != nil:
+			if m.Welcome != nil {
 				cn.welcome = m.Welcome
-			case m.ID == 0 && m.Error != nil:
+			} else if m.ID == 0 && m.Error != nil {
 				return errors.New(m.Error.Message)
-			default:
-				early = append(early, m)
 			}
 		}
 	}
+	if cn.welcome.PaceMs == 0 { // Such a node would close the connection at every probe.
+		return errors.New("the node is too old for this client; upgrade the nodes first")
+	}
 	cn.roundTrip = c.clock.now() - greetedAt
-	c.locked(c.closed, func() { c.takeRenewal(cn, early) })
+	c.locked(c.closed, func() { c.takeRenewal(cn, messages) })
 	return nil
 }
 

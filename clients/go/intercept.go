@@ -92,7 +92,9 @@ func (c *Client) interceptPush(ctx context.Context, k *call, params fields, send
 	}
 	op := &Operation{Kind: OperationPush, Name: name, ItemCount: itemCountOf(k.op, params)}
 	return c.intercept(ctx, op, func(context.Context) error {
-		k.labelled = labelledPushes(k.op, params, validLabels(op.Labels))
+		if labelled := labelledPushes(k.op, params, validLabels(op.Labels)); labelled != nil {
+			k.params = labelled
+		}
 		return send()
 	})
 }

@@ -160,11 +160,11 @@ func (c *Client) adopt(cn *conn) {
 	c.link.features = cn.welcome.Features
 	clear(c.link.failures)
 	clear(c.link.suspects)
-	if cn.welcome.isServing(cn.welcome.Leader != "") {
+	if cn.welcome.Serving {
 		c.recovered()
 	}
-	c.policy.paced(cn.welcome.PaceMs, nil)
-	c.policy.connected(now, cn.roundTrip, cn.welcome.isServing(true))
+	c.policy.paced(cn.welcome.PaceMs)
+	c.policy.connected(now, cn.roundTrip, cn.welcome.Serving)
 	c.planMoves(now)
 	c.spawn(func() { c.lost(cn, c.writeFrames(cn)) })
 

@@ -98,7 +98,7 @@ func (n *fakeNode) receive(r *request) {
 	case script != nil && script(r):
 	case r.Hello != nil:
 		n.hellos <- r.Hello
-		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1", "paceMs": 60_000}})
+		r.send(fields{"welcome": fields{"clusterId": "c1", "nodeId": "1", "leader": "1", "serving": true, "paceMs": 60_000}})
 	case r.Probe != 0:
 		r.send(fields{"id": r.Probe, "ok": fields{"serving": true}})
 	case r.Op == ignored:

@@ -13,7 +13,7 @@ func TestAddressesOfANameBelongToSeparateClusters(t *testing.T) {
 		first, second := newFakeNode(t), newFakeNode(t)
 		second.script = func(r *request) bool {
 			if r.Hello != nil {
-				r.send(fields{"welcome": fields{"clusterId": "c2", "nodeId": "1", "leader": "1"}})
+				r.send(fields{"welcome": fields{"clusterId": "c2", "nodeId": "1", "leader": "1", "serving": true, "paceMs": 60_000}})
 			}
 			return r.Hello != nil
 		}

@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"slices"
 	"strconv"
 	"time"
 )
@@ -71,11 +70,7 @@ func (c *Client) nextFrame(buf []byte) []byte {
 		if k.state != unsent {
 			continue
 		}
-		params := k.params
-		if k.labelled != nil && slices.Contains(c.link.features, "itemLabels") {
-			params = k.labelled
-		}
-		size := len(params)
+		size := len(k.params)
 		frameFull := len(buf) > 0 && len(buf)+size > largeBytes
 		tooMuch := k.is(limited) && o.bytesInFlight > 0 && o.bytesInFlight+size > maxBytesInFlight
 		paused := c.link.paused && k.op != "lease.keepalive"
@@ -83,8 +78,6 @@ func (c *Client) nextFrame(buf []byte) []byte {
 			rest = append(rest, k)
 			continue
 		}
-		// Only the first attempt decides about labels, because a retry must be the same request.
-		k.params, k.labelled = params, nil
 		var low int64
 		if len(buf) == 0 {
 			low = c.calls.lowest()

@@ -37,7 +37,6 @@ const (
 // A virtualCluster has three nodes, whose connections are pipes.
 type virtualCluster struct {
 	t       *testing.T
-	crowded bool
 	sockets chan net.Conn
 
 	mu          sync.Mutex
@@ -45,7 +44,7 @@ type virtualCluster struct {
 	dials       [3]int
 	connections [3][]*virtualSocket
 	number      int
-	paceMs      int // 0 for nodes of release 0.5.0
+	paceMs      int
 	probeDelay  time.Duration
 	probes      []time.Time
 }
@@ -65,7 +64,7 @@ func (s *virtualSocket) Close() error {
 
 func inVirtualCluster(t *testing.T, crowded bool, test func(*virtualCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		v := &virtualCluster{t: t, crowded: crowded, sockets: make(chan net.Conn, 1000), paceMs: 500}
+		v := &virtualCluster{t: t, sockets: make(chan net.Conn, 1000), paceMs: 500}
 		if crowded {
 			v.paceMs = 5000
 		}
@@ -156,11 +155,7 @@ func (v *virtualCluster) respond(node int, q *request) []fields {
 		return nil
 	}
 	ok := fields{"clusterId": "c1", "nodeId": fmt.Sprint(node), "leader": "2", "state": "ready"}
-	if v.paceMs > 0 {
-		ok["paceMs"], ok["serving"] = v.paceMs, state != isolated
-	} else if state == isolated {
-		ok["leader"], ok["state"] = nil, "no-quorum"
-	}
+	ok["paceMs"], ok["serving"] = v.paceMs, state != isolated
 	switch {
 	case q.Hello != nil:
 		ok["linkedUrls"] = []string{"http://node0:2379", "http://node1:2379", "http://node2:2379"}
@@ -171,7 +166,7 @@ func (v *virtualCluster) respond(node int, q *request) []fields {
 		v.probes, q.ID = append(v.probes, time.Now()), q.Probe
 	case q.Op == "lease.keepalive":
 		lease := fields{"lease": q.Params["leases"].([]any)[0], "remainingMs": 1}
-		ok["leases"], ok["crowded"] = []fields{lease}, v.crowded
+		ok["leases"] = []fields{lease}
 	default:
 		v.number++
 		number := fmt.Sprint(v.number)

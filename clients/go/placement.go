@@ -80,7 +80,7 @@ func (c *Client) considerMove(k *call) {
 	if !stays && now >= p.returnAt && c.mayMove() {
 		p.returns++
 		c.planReturn(now)
-		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" && w.isServing(true) })
+		c.startMove(c.link.home, func(w *welcome) bool { return w.Leader != "" && w.Serving })
 	}
 }
 

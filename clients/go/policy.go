@@ -6,10 +6,8 @@ import (
 )
 
 const (
-	// defaultPace applies until a node has stated a pace. Nodes up to release 0.5.0 state none, and
-	// crowdedPace applies if such a node reports a crowd.
+	// defaultPace applies until a node has stated a pace.
 	defaultPace = time.Second
-	crowdedPace = 5 * time.Second
 	minPace     = 100 * time.Millisecond
 	// After eagerProbes probes without a new request, the client probes half as often.
 	eagerProbes = 4
@@ -106,15 +104,9 @@ type policy struct {
 func clamp(value, least, most time.Duration) time.Duration { return min(max(value, least), most) }
 
 // paced takes the pace from a welcome, or from the response to a probe or a keep-alive.
-func (p *policy) paced(paceMs float64, isCrowded *bool) {
-	switch {
-	case paceMs > 0:
+func (p *policy) paced(paceMs float64) {
+	if paceMs > 0 {
 		p.pace = clamp(fromMillis(int64(paceMs)), minPace, longestWait)
-	case isCrowded == nil:
-	case *isCrowded:
-		p.pace = crowdedPace
-	default:
-		p.pace = defaultPace
 	}
 }
 

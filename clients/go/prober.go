@@ -44,27 +44,18 @@ func (c *Client) isBehind(cn *conn) bool {
 func (c *Client) appendProbe(buf []byte, now instant) []byte {
 	c.outbox.probeDue = false
 	c.policy.heard(now) // The node is not responsible for the time that the probe spent here.
-	if c.link.conn.welcome.PaceMs == 0 {
-		// A node up to release 0.5.0 would close the connection at a probe.
-		return fmt.Appendf(buf, `[{"id":%d,"op":"cluster.status","params":{}}]`, c.link.probe)
-	}
 	return fmt.Appendf(buf, `[{"probe":%d}]`, c.link.probe)
 }
 
 func (c *Client) probeAnswered(m *message) {
-	// An error, such as a denied cluster.status, shows only that the connection works.
-	result := struct {
+	var result struct {
 		PaceMs  float64
 		Serving bool
-		State   string
-	}{Serving: true, State: "ready"}
+	}
 	json.Unmarshal(m.OK, &result)
 	c.link.probe = 0
-	c.policy.paced(result.PaceMs, nil)
-	c.policy.answered(c.clock.now(), result.Serving && result.State == "ready")
-	if c.policy.isServing && c.link.doubt == noDoubt {
-		c.recovered() // The welcome of a node up to release 0.5.0 may have named no leader.
-	}
+	c.policy.paced(result.PaceMs)
+	c.policy.answered(c.clock.now(), result.Serving)
 	if c.leaseTimeLeft() == never {
 		c.policy.renewed()
 	}

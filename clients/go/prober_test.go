@@ -114,23 +114,20 @@ type infoRecorder struct{ warningRecorder }
 func (infoRecorder) Enabled(_ context.Context, l slog.Level) bool { return l >= slog.LevelInfo }
 
 func TestConnectionToANodeThatIsNotServingIsNoRecovery(t *testing.T) {
-	for _, paceMs := range []int{0, 500} {
-		inVirtualCluster(t, false, func(v *virtualCluster) {
-			v.paceMs = paceMs
-			c, records := v.client(0), make(warningRecorder, 100)
-			c.settings.Logger = slog.New(infoRecorder{records})
-			watching(c)
-			v.set(0, vanished)
-			v.set(1, isolated)
-			v.set(2, isolated)
-			pass(time.Minute)
-			wantEqual(v.t, "the number of records in the outage", len(records), 1)
-			v.set(1, healthy)
-			v.set(2, healthy)
-			pass(4 * time.Second)
-			wantEqual(v.t, "the number of records after the outage", len(records), 2)
-		})
-	}
+	inVirtualCluster(t, false, func(v *virtualCluster) {
+		c, records := v.client(0), make(warningRecorder, 100)
+		c.settings.Logger = slog.New(infoRecorder{records})
+		watching(c)
+		v.set(0, vanished)
+		v.set(1, isolated)
+		v.set(2, isolated)
+		pass(time.Minute)
+		wantEqual(v.t, "the number of records in the outage", len(records), 1)
+		v.set(1, healthy)
+		v.set(2, healthy)
+		pass(4 * time.Second)
+		wantEqual(v.t, "the number of records after the outage", len(records), 2)
+	})
 }
 
 func TestSilentConnectionIsKeptForAWhileIfNoOtherNodeResponds(t *testing.T) {
@@ -170,20 +167,17 @@ func TestPausedClientDoesNotBlameItsNode(t *testing.T) {
 	})
 }
 
-func TestWatcherLeavesADeadOrIsolatedNodeOfAnyRelease(t *testing.T) {
-	for _, paceMs := range []int{0, 500} {
-		for _, state := range []nodeState{vanished, isolated} {
-			inVirtualCluster(t, false, func(v *virtualCluster) {
-				v.paceMs = paceMs
-				v.watcher()
-				pass(10 * time.Second)
-				v.expectDials(1)
-				v.set(0, state)
-				pass(3 * time.Second)
-				v.expectDials(2)
-				wantEqual(v.t, "the number of old connections", v.open()[0], 0)
-			})
-		}
+func TestWatcherLeavesADeadOrIsolatedNode(t *testing.T) {
+	for _, state := range []nodeState{vanished, isolated} {
+		inVirtualCluster(t, false, func(v *virtualCluster) {
+			v.watcher()
+			pass(10 * time.Second)
+			v.expectDials(1)
+			v.set(0, state)
+			pass(3 * time.Second)
+			v.expectDials(2)
+			wantEqual(v.t, "the number of old connections", v.open()[0], 0)
+		})
 	}
 }
 

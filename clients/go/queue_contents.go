@@ -111,7 +111,7 @@ type itemPage struct {
 
 func (p itemPage) isLastOrFilled() bool { return len(p.items) > 0 || p.next == "" }
 
-// placeAfter omits unused parameters, because older nodes reject them.
+// placeAfter returns the parameters that select the next page.
 func placeAfter(s Selection, cursor string, lastID int64) fields {
 	params := fields{"cursor": optionalText(cursor)}
 	if s.newestFirst {

@@ -12,8 +12,8 @@ type Backlog struct {
 	Delayed int // waiting for a delay, a time or a retry
 	Claimed int
 	Dead    int
-	// Claimable is the number of ready items that limits and pauses allow to be claimed now. Nodes
-	// before release 0.9.0 do not report it, and it is 0 in [Priorities].
+	// Claimable is the number of ready items that limits and pauses allow to be claimed now. It is
+	// 0 in [Priorities].
 	Claimable int
 	// Waiting is the longest current wait of an item.
 	Waiting time.Duration

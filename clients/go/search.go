@@ -263,7 +263,7 @@ func (s *search) judge(a *attempt) {
 	mustRetry := cn.renewalErr != nil && isTransient(cn.renewalErr.Code)
 	switch {
 	case a.ctx.Err() != nil:
-	case replacing && (mustRetry || !cn.welcome.isServing(cn.welcome.Leader != "")):
+	case replacing && (mustRetry || !cn.welcome.Serving):
 		s.fail(a, errors.New(string(notServing)))
 	case replacing && cn.renewal != nil:
 	case !s.c.listsAllLeases(cn):

@@ -55,15 +55,7 @@ type welcome struct {
 	Leases                    []leaseStatus
 	Features, LinkedURLs      []string
 	PaceMs                    float64
-	Serving                   *bool
-}
-
-// isServing returns assumed for a node up to release 0.5.0, which does not say.
-func (w *welcome) isServing(assumed bool) bool {
-	if w.Serving == nil {
-		return assumed
-	}
-	return *w.Serving
+	Serving                   bool
 }
 
 type leaseStatus struct {

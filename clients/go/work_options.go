@@ -71,7 +71,7 @@ func MaxPause(d time.Duration) WorkOption {
 }
 
 // ErrorDetails makes a queue's worker store the types and causes of an item's error, and the first
-// frames of a panic. Nodes older than 0.11.0 quote the frames in findings.
+// frames of a panic.
 func ErrorDetails() WorkOption {
 	return named("ErrorDetails", func(w *worker) { w.errorDetails = true })
 }

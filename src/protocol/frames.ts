@@ -76,9 +76,9 @@ export interface WelcomeMessage {
     readonly linkedUrls?: readonly string[];
     /** False if the node has no leader or makes no progress. */
     readonly serving: boolean;
-    /** The unit of the client's probe interval and pauses. Absent if the node takes no probes. */
-    readonly paceMs?: number;
-    /** The optional features that the whole cluster supports, such as `itemLabels`. */
+    /** The unit of the client's probe interval and pauses. */
+    readonly paceMs: number;
+    /** The optional features that the whole cluster supports, such as `retryAfterLogin`. */
     readonly features: readonly string[];
     readonly limits: Readonly<Record<keyof typeof LIMITS, number>>;
     /**

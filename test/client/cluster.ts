@@ -193,12 +193,10 @@ export class FakeNode {
   }
 
   get #pace(): Fields {
-    const { paceMs } = this.cluster;
-    return paceMs === undefined ? {} : { paceMs, serving: this.isServing };
+    return { paceMs: this.cluster.paceMs, serving: this.isServing };
   }
 
   #probed(connection: FakeConnection, id: unknown): void {
-    if (this.cluster.paceMs === undefined) throw new Error("this node takes no probes");
     this.probes.push(this.cluster.now());
     this.cluster.loop.after(this.probeDelayMs, () => connection.send({ id, ok: this.#pace }));
   }
@@ -213,6 +211,7 @@ export class FakeNode {
         nodeId: "a1",
         leader: "a1",
         linkedUrls: this.cluster.nodes.map(({ url }) => url.replace("/v1/ws", "")),
+        features: ["itemLabels"],
         limits: {},
         leases,
         ...this.#pace,
@@ -226,8 +225,7 @@ export class Cluster {
   readonly loop = new VirtualEventLoop();
   readonly nodes: FakeNode[];
   readonly scripts: Partial<Record<OperationName, Script>> = {};
-  /** Undefined for nodes of release 0.5.0. */
-  paceMs: number | undefined = 500;
+  paceMs = 500;
   leases = 0;
   token = 100;
   #stalledMs = 0;

@@ -115,18 +115,6 @@ describe("a client that discovers members", () => {
     expect([connectedTo(), node(0).of("cluster.status").length]).toEqual([-1, 0]);
   });
 
-  test("polls a node of release 0.3.0, at most twice a minute", async () => {
-    const answer = cluster.scripts["cluster.status"];
-    cluster.scripts["cluster.status"] = request =>
-      request.params.notify === true ? request.fail("UNKNOWN_FIELD") : answer?.(request);
-    await connect();
-    members = [member(2)];
-    await cluster.advance(600_000);
-    expect(node(0).of("cluster.status")).toHaveLength(2 + 19);
-    await stop(0);
-    expect([connectedTo(), warnings]).toEqual([2, []]);
-  });
-
   test("reports a skipped address once, and never dials it", async () => {
     await connect({ token: "secret" });
     await cluster.advance(100_000);
@@ -168,9 +156,6 @@ describe("a client that discovers members", () => {
       if (request.connection.node !== node(1)) keepAll(request);
       else request.ok({ leases, stamp: request.params.stamp });
     };
-    // A node of release 0.3.0 may answer the keep-alive before it sends its welcome.
-    const receive = node(1).receive.bind(node(1));
-    node(1).receive = (connection, frame) => receive(connection, [...frame].reverse());
     await connect();
     const held = await cluster.outcome(client.lock("a").acquire());
     await stop(0);

@@ -273,11 +273,12 @@ describe("the client", () => {
       "belongs to another cluster",
       (events, { node }) => {
         events.onOpen();
-        // The response to the hello's keep-alive precedes the welcome, whichever id it has.
+        // The response to the hello's keep-alive shares the welcome's frame, whichever id it has.
         const { lease } = node.last("lock.acquire").params;
         const ok = { leases: [{ lease, ended: { reason: "expired" } }] };
-        events.onFrame(encodeFrame(Array.from({ length: 50 }, (_, n) => ({ id: n + 1, ok }))));
-        events.onFrame(encodeFrame([{ welcome: { clusterId: "other", nodeId: "1", leases: [] } }]));
+        const responses = Array.from({ length: 50 }, (_, n) => ({ id: n + 1, ok }));
+        const welcome = { clusterId: "other", nodeId: "1", serving: true, paceMs: 500, leases: [] };
+        events.onFrame(encodeFrame([{ welcome }, ...responses]));
       },
     ],
   ])("waits for the lookup if the earlier address %s", async (_, behaviour) => {

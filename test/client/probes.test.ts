@@ -10,9 +10,8 @@ afterEach(() => cluster.close());
 const dials = () => cluster.nodes.map(node => node.connections.length);
 const open = () => cluster.nodes.map(node => node.connections.filter(one => one.isOpen).length);
 
-async function connected({ size = 3, isOld = false } = {}) {
+async function connected({ size = 3 } = {}) {
   cluster = new Cluster(size);
-  if (isOld) cluster.paceMs = undefined;
   cluster.scripts["kv.get"] = request => request.ok({ key: "a", value: "b" });
   cluster.scripts["watch.start"] = request => request.ok({ revision: 1 });
   const log: string[] = [];
@@ -126,21 +125,6 @@ test("a client that was blocked does not blame its node", async () => {
   await cluster.advance(1000);
   expect(dials()).toEqual([1, 0, 0]);
 });
-
-test.each(["is silent", "has no quorum"])(
-  "a watcher leaves a node of 0.5.0 that %s",
-  async what => {
-    const { client, nodes } = await connected({ isOld: true });
-    client.kv.watch({ prefix: "a" });
-    await cluster.advance(10_000);
-    expect(dials()).toEqual([1, 0, 0]);
-    nodes[0].isDeaf = what === "is silent";
-    cluster.scripts["cluster.status"] = request =>
-      request.ok({ state: request.connection.node === nodes[0] ? "no-quorum" : "ready" });
-    await cluster.advance(3000);
-    expect(open()).toEqual([0, 1, 0]);
-  },
-);
 
 test.each([
   ["name", (choose: (all: string[]) => unknown) => choose(["2", "1", "0"])],

@@ -117,13 +117,6 @@ test("a claim whose caller has gone is returned as unused, since its work never 
   expect(cluster.node.of("lock.release")).toEqual([]);
 });
 
-test("an older node, which does not support unused claims, gets a release", async () => {
-  const jobs = schedule();
-  cluster.scripts["slot.finish"] = request => request.fail("INVALID_PARAMETER");
-  expect(await claimAndGiveUp(jobs)).toBe("SIGTERM");
-  expect(cluster.node.last("lock.release").params).toEqual({ key: "nightly/5/9" });
-});
-
 /** A platform that notes its warnings, at this time. */
 function warnedAt(time: string) {
   cluster = new Cluster();

@@ -15,7 +15,8 @@ async function startNode(host: string, port: number, clusterId: string): Promise
   onTestFinished(() => server.close());
   await once(server, "listening");
   const bound = (server.address() as AddressInfo).port;
-  const welcome = { clusterId, leader: "1", leases: [], linkedUrls: [`http://all.test:${bound}`] };
+  const linkedUrls = [`http://all.test:${bound}`];
+  const welcome = { clusterId, leader: "1", serving: true, paceMs: 60_000, leases: [], linkedUrls };
   server.on("connection", socket =>
     socket.on("message", (frame: Buffer) => {
       const messages = decodeFrame(frame) as { readonly id?: number }[];

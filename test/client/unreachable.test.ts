@@ -49,7 +49,7 @@ describe("while no node runs", () => {
     let welcomes = 1;
     // The leader refuses the client at first, and again when the other node has named it.
     const refusal = { code: "FORBIDDEN_HOST", message: "a is no name of this node" };
-    const leader = { leader: "1", leaderUrls: ["http://a:1"] };
+    const leader = { leader: "1", leaderUrls: ["http://a:1"], serving: true, paceMs: 1000 };
     cluster.platform.dial = (url, events) => {
       cluster.loop.defer(() => {
         if (url.includes("//a:")) events.onClose("403", refusal);

@@ -65,20 +65,6 @@ export const FAULTS: readonly Fault[] = [
     step: { untold: "partition.observe" },
   },
   {
-    name: "a hook's labels are sent to an older node",
-    find: / and "itemLabels" in self\.features/,
-    replace: "",
-    scenario: "the first attempt of a push decides whether it has a hook's labels",
-    step: { request: "first" },
-  },
-  {
-    name: "a retry gains a hook's labels",
-    find: /call\.params, call\.labelled = params, None/,
-    replace: "call.params = params",
-    scenario: "the first attempt of a push decides whether it has a hook's labels",
-    step: { request: "second" },
-  },
-  {
     name: "low is the newest id",
     find: /self\._lowest\(\)/,
     replace: 'messages[-1]["id"]',
@@ -205,13 +191,6 @@ export const FAULTS: readonly Fault[] = [
     step: { admit: 1 },
   },
   {
-    name: "the report of a crowd is ignored",
-    find: /ok\.get\("crowded"\) is True/,
-    replace: "False",
-    scenario: "a client slows down if a node of release 0.5.0 reports a crowd",
-    step: { dials: 0 },
-  },
-  {
     name: "every lease reconnects at once",
     find: /self\.policy\.reconnect_delay\(left, ttl\)/,
     replace: "0",
@@ -247,15 +226,8 @@ export const FAULTS: readonly Fault[] = [
     step: { request: "second" },
   },
   {
-    name: "the status of an old node is ignored",
-    find: /ok\.get\("state", "ready"\) == "ready"/,
-    replace: "True",
-    scenario: "a watcher leaves a node of release 0.5.0 that has no quorum",
-    step: { request: "second" },
-  },
-  {
     name: "a node that is not serving replaces the connection",
-    find: /not is_serving or (?=renewal)/,
+    find: /welcome\.get\("serving"\) is False or (?=renewal)/,
     replace: "",
     scenario: "a client keeps its connection until another node is serving",
     step: { untold: "kv.put" },
@@ -294,7 +266,7 @@ export const FAULTS: readonly Fault[] = [
     find: /backoff \* 4/,
     replace: "backoff",
     scenario:
-      "a worker retries its report and description with pauses until the cluster is upgraded",
+      "a worker retries its report and description with pauses until the cluster has stored them",
     step: { untold: "job.report" },
   },
   {

@@ -30,10 +30,7 @@ class Connection:
 
 
 class World(FakePlatform):
-    """Each of three nodes is healthy, down, overloaded, isolated or writeless.
-
-    Nodes without a `pace` behave like release 0.5.0.
-    """
+    """Each of three nodes is healthy, down, overloaded, isolated or writeless."""
 
     def __init__(self, pace=500):
         super().__init__()
@@ -58,7 +55,7 @@ class World(FakePlatform):
         if state in ("overloaded", "down") or (state != "healthy" and op == "kv.put"):
             return None
         is_serving = state != "isolated"
-        paced = {"paceMs": self.pace, "serving": is_serving} if self.pace else {}
+        paced = {"paceMs": self.pace, "serving": is_serving}
         if "hello" in message:
             linked = [f"http://{one}" for one in self.endpoints.split(",")]
             known = {"clusterId": "c", "nodeId": "1", "leader": "1", "linkedUrls": linked}

@@ -60,6 +60,9 @@ class FakePlatform:
         self.events.on_frame(json.dumps(messages).encode())
 
 
+PACED = {"paceMs": 1000, "serving": True}
+
+
 class FakeWire:
     partial_bytes = 0
 
@@ -70,7 +73,10 @@ class FakeWire:
         for message in json.loads(frame):
             if "hello" in message:
                 welcome = {"clusterId": "c", "nodeId": "1", "leader": "1", "leases": []}
-                self._reply({"welcome": welcome})
+                self._reply({"welcome": {**welcome, **PACED}})
+                continue
+            if "probe" in message:
+                self._reply({"id": message["probe"], "ok": PACED})
                 continue
             self._platform.sent.append(message)
             ok = None if "id" not in message else self._platform.answer(message)

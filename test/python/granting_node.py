@@ -32,7 +32,7 @@ class GrantingNode:
         self.granted = None
         self._reported = 0
         self._leases = itertools.count(1)
-        self._loop = self._events = None
+        self._loop = self._events = self._ungreeted = None
         real = AsyncioPlatform.dial
 
         def dial(platform, url, events):
@@ -79,10 +79,11 @@ class GrantingNode:
         if "hello" in message:
             self._events, self.connections = events, self.connections + 1
             if self.is_silent:
+                self._ungreeted = events
                 return
             leases = [self._status(lease) for lease in message["hello"].get("leases", ())]
             known = {"clusterId": self.cluster, "nodeId": "1", "leader": "1", "paceMs": 60_000}
-            self.tell({"welcome": {**known, "leases": leases}})
+            self.tell({"welcome": {**known, "serving": True, "leases": leases}})
         elif "probe" in message:
             self.tell({"id": message["probe"], "ok": {"serving": True}}, events=events)
         elif "cancel" in message:
@@ -90,7 +91,7 @@ class GrantingNode:
                 self.tell(_error({"id": message["cancel"]}, "CANCELLED"), events=events)
         else:
             self.requests.append(message)
-            if message["op"] not in self.unanswered:
+            if message["op"] not in self.unanswered and events is not self._ungreeted:
                 self.tell(*self._responses(message), events=events)
 
     def _status(self, lease):

@@ -71,10 +71,10 @@ class Connection:
 class World(FakePlatform):
     """Nodes with one-letter names, and a client that is configured with the node a."""
 
-    def __init__(self, members, *, has_secret=False, memory=None, down="", refuse=None):
+    def __init__(self, members, *, has_secret=False, memory=None, down="", refusal=None):
         super().__init__()
-        self.members, self.down, self.refuse = members, set(down), refuse or (lambda _params: None)
-        self.foreign, self.isolated, self.connections, self.listings = "", "", [], 0
+        self.members, self.down, self.refusal = members, set(down), refusal
+        self.foreign, self.isolated, self.connections = "", "", []
         self.taken_over = ""
         self.memory = memory or Memory()
         self.engine = Engine(self, urls_of("a"))
@@ -96,13 +96,13 @@ class World(FakePlatform):
             "nodeId": "stranger" if host in self.foreign else host,
             "leader": "a",
         }
+        paced = {"paceMs": 1000, "serving": host not in self.isolated}
         if "hello" in message:
-            return {"welcome": own}
-        if message["op"] == "cluster.status":
-            self.listings += 1
-            code = self.refuse(message.get("params", {}))
-            if code is not None:
-                return {"id": message["id"], "error": {"code": code, "message": code}}
+            return {"welcome": {**own, **paced}}
+        if "probe" in message:
+            return {"id": message["probe"], "ok": paced}
+        if message["op"] == "cluster.status" and self.refusal:
+            return {"id": message["id"], "error": {"code": self.refusal, "message": self.refusal}}
         members = [
             {"id": m, "name": m, "role": "voter", "clientUrls": [f"http://{m}"]}
             for m in self.members
@@ -133,16 +133,6 @@ def test_an_idle_client_follows_one_replacement_after_another():
     assert world.connected_to == "a"
 
 
-def test_a_node_of_release_0_3_0_is_asked_for_its_members_at_most_twice_a_minute():
-    world = World("a", refuse=lambda params: "UNKNOWN_FIELD" if params else None)
-    world.members = "ab"
-    world.pass_time(600_000)
-    # A probe follows each listing, and such a node is probed with the same request.
-    assert world.listings == 1 + 2 * 20
-    world.stop_node()
-    assert world.connected_to == "b"
-
-
 def test_a_skipped_address_is_reported_once_and_never_dialled(caplog):
     world = World("ab", has_secret=True)
     world.pass_time(100_000)
@@ -152,7 +142,7 @@ def test_a_skipped_address_is_reported_once_and_never_dialled(caplog):
 
 
 def test_a_denied_listing_is_reported_once(caplog):
-    world = World("ab", refuse=lambda _params: "PERMISSION_DENIED")
+    world = World("ab", refusal="PERMISSION_DENIED")
     world.pass_time(100_000)
     assert (world.connected_to, caplog.text.count("cannot discover the members")) == ("a", 1)
 

@@ -34,7 +34,7 @@ class Wire:
                 self.leases = message["hello"].get("leases", [])
                 linked = [f"http://node{n}:1" for n in range(len(self.platform.urls))]
                 welcome = {"clusterId": "c", "nodeId": "1", "leader": "1", "linkedUrls": linked}
-                self.reply(0, {"welcome": welcome})
+                self.reply(0, {"welcome": {**welcome, "paceMs": 1000, "serving": True}})
                 continue
             self.requests.append(message)
             if message.get("op") != "lease.keepalive":

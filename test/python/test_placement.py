@@ -24,9 +24,12 @@ class Connection:
 
     def send(self, frame):
         known = {"clusterId": "c", "nodeId": self.node, "leader": "b", "leaderUrls": ["http://b:1"]}
+        known |= {"paceMs": 1000, "serving": True}
         ok = {**known, "members": [{"id": "b", "clientUrls": ["http://b:1"]}]}
         replies = [
-            {"welcome": known} if "hello" in one else {"id": one["id"], "ok": ok}
+            {"welcome": known}
+            if "hello" in one
+            else {"id": one.get("id", one.get("probe")), "ok": ok}
             for one in json.loads(frame)
         ]
         self.platform.soon(lambda: self.events.on_frame(json.dumps(replies).encode()))

@@ -136,16 +136,6 @@ def test_a_client_that_was_blocked_does_not_blame_its_node():
     assert len(world.connections) == 1
 
 
-@pytest.mark.parametrize("state", ["down", "isolated"])
-def test_a_watcher_leaves_a_node_that_states_no_pace(state):
-    world, _engine = watcher(None)
-    world.pass_time(10_000)
-    assert (len(world.connections), world.probes) == (1, [])
-    world.states[0] = state
-    world.pass_time(3000)
-    assert world.open == [0, 1, 0]
-
-
 @pytest.mark.parametrize("is_name", [True, False], ids=["name", "load balancer"])
 def test_a_holder_behind_one_endpoint_gets_past_two_frozen_nodes(is_name):
     world = World()

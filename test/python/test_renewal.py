@@ -83,19 +83,18 @@ class Holder(FakePlatform):
         return self.wires[1]
 
 
-@pytest.mark.parametrize("order", ["welcome first", "response first", "separate frames"])
+@pytest.mark.parametrize("order", ["one frame", "separate frames"])
 def test_one_round_trip_renews_the_lease_ahead_of_other_requests(order):
-    """Nodes up to version 0.3.0 may send the response before the welcome."""
     holder = Holder()
     holder.engine.requests.run(Call("kv.put", {"key": "k"}, lambda _ok, _error: None), FOREVER)
     wire, sent_at = holder.reconnect(), holder.now()
     assert [len(frame) for frame in wire.frames] == [2]
     holder.pass_time(700)
     if order == "separate frames":
-        wire.tell(wire.renewed())
         wire.tell(WELCOME)
+        wire.tell(wire.renewed())
     else:
-        wire.tell(*[WELCOME, wire.renewed()][:: 1 if order == "welcome first" else -1])
+        wire.tell(WELCOME, wire.renewed())
     assert holder.lease.stamp == sent_at
     # The next keep-alive is due a third of the TTL after the renewal, and no sooner.
     holder.pass_time(3900)

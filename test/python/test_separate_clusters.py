@@ -23,7 +23,8 @@ class Separate(World):
         if "hello" not in message:
             return super().reply(node, message)
         linked = ["http://all:1"] if self.is_advertised else []
-        return {"welcome": {"clusterId": f"c{node}", "leader": "1", "linkedUrls": linked}}
+        welcome = super().reply(node, message)["welcome"]
+        return {"welcome": {**welcome, "clusterId": f"c{node}", "linkedUrls": linked}}
 
 
 @pytest.mark.parametrize(

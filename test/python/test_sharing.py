@@ -15,7 +15,7 @@ from holdfast_client import HoldfastError, Unavailable, aio
 from holdfast_client._aio.registry import Members
 from holdfast_client._sync.runner import Runner
 
-WELCOME = {"clusterId": "c", "nodeId": "1", "leader": "1", "leases": []}
+WELCOME = {"clusterId": "c", "nodeId": "1", "leader": "1", "leases": [], "paceMs": 60_000}
 
 
 def test_a_patient_caller_waits_longer_for_the_lease_than_the_first_one():

@@ -52,18 +52,6 @@
     - { cut: true }
     - { hello: 2, leases: 1, renews: true }
 
-- name: a client accepts the response to its first keep-alive before the welcome
-  why: nodes up to release 0.3.0 can send the two in that order
-  welcomesLast: true
-  client: { ttlMs: 60000 }
-  steps:
-    - { call: lock, do: acquire, lock: a }
-    - { result: lock }
-    - { cut: true }
-    - { hello: 2, leases: 1 }
-    - { call: release, do: release, of: lock }
-    - { result: release, ok: { value: true } }
-
 - name: a client whose lease has time left dials one node at a time, but not forever
   why: parallel handshakes multiply the load on a slow cluster, and a host that is down never responds
   nodes: 3

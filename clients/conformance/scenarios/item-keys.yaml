@@ -20,7 +20,7 @@
     - { result: remove }
 
 - name: a push is not sent again without the dedupe mode that a node has rejected
-  why: an older node would drop the replacement as a duplicate
+  why: without the mode, the node would drop the replacement as a duplicate
   hold: [queue.push]
   steps:
     - call: replace

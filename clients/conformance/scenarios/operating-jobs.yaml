@@ -39,7 +39,7 @@
     - { untold: slot.finish }
 
 - name: a failure's details are sent before its outcome, which does not wait for them
-  why: the cluster accepts output only while the claim is held, and an older node rejects the call
+  why: the cluster accepts output only while the claim is held, and may reject the call
   hold: [job.claim, job.attach, slot.finish]
   steps:
     - { call: worker, do: work, job: j, cron: "0 3 * * *" }
@@ -49,7 +49,7 @@
     - { call: throws, do: finish, of: worker, error: the disk is full }
     - { request: output, op: job.attach, contains: { output: the disk is full }, absent: [truncated] }
     - { request: failed, op: slot.finish, after: output, anew: output, same: key }
-    - { answer: output, error: UNKNOWN_OPERATION }
+    - { answer: output, error: PERMISSION_DENIED }
     - { answer: failed }
     - { request: second, op: job.claim }
     - { answer: second, token: 8 }
@@ -133,14 +133,14 @@
     - { request: third, op: job.claim }
     - { request: redeclared, op: job.report, anew: third, same: lease }
 
-- name: a worker retries its report and description with pauses until the cluster is upgraded
-  why: a worker can outlive an upgrade, and its next run may be days away
+- name: a worker retries its report and description with pauses until the cluster has stored them
+  why: the cluster may have no room for a while, and the next run may be days away
   hold: [job.claim, job.report, job.describe]
   steps:
     - { call: worker, do: work, job: j, cron: "0 3 * * *", description: billing }
     - { request: report, op: job.report }
     - { request: describe, op: job.describe }
-    - { answer: report, error: UNKNOWN_OPERATION }
+    - { answer: report, error: STATE_FULL }
     - { answer: describe, ok: { stored: false } }
     - { request: later, op: job.report, anew: report, same: lease }
     - { request: described, op: job.describe, anew: describe }

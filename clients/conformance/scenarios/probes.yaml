@@ -42,19 +42,12 @@
   nodes: 2
   paceMs: 300
   hold: [watch.start]
-  steps: &isolated
+  steps:
     - { call: watch, do: watch, prefix: a }
     - { request: first, op: watch.start }
     - { answer: first }
     - { isolate: true }
     - { request: second, op: watch.start }
-
-- name: a watcher leaves a node of release 0.5.0 that has no quorum
-  why: such a node would close the connection at a probe, but reports its status
-  nodes: 2
-  withoutProbes: true
-  hold: [watch.start]
-  steps: *isolated
 
 - name: a client keeps its connection until another node is serving
   why: each move resends all requests, which a cluster in trouble cannot afford
@@ -110,3 +103,11 @@
     - { silence: true }
     - { call: large, do: put, key: b, length: 1300000 }
     - { result: large }
+
+- name: a client reports a node that states no pace as too old
+  why: such a node would close the connection at every probe
+  tooOld: true
+  client: { timeoutMs: 3000 }
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { result: lock, outcome: not-applied, mentions: the node is too old }

@@ -259,7 +259,7 @@
   client: { token: t1, timeoutMs: 60000 }
   hold: [kv.put]
   steps:
-    - { supports: [retryAfterLogin] }
+    - { supports: [itemLabels, retryAfterLogin] }
     - { call: ready, do: push, queue: q, value: 1 }
     - { result: ready }
     - { call: one, do: put, key: a, value: "1" }
@@ -288,7 +288,7 @@
     - { request: first, op: kv.put }
     - { token: t2 }
     - { refuse: t1 }
-    - { event: features, features: [retryAfterLogin] }
+    - { event: features, features: [itemLabels, retryAfterLogin] }
     - { answer: first, error: NOT_AUTHENTICATED }
     - { request: second, op: kv.put, again: first }
     - { token: t3 }
@@ -309,7 +309,7 @@
     - { call: release, do: release, of: lock }
     - { request: first, op: lock.release }
     - { denied: first }
-    - { supports: [retryAfterLogin] }
+    - { supports: [itemLabels, retryAfterLogin] }
     - { cut: true }
     - { request: second, op: lock.release, anew: first }
     - { answer: second }

@@ -1,11 +1,10 @@
 # Labels, and the hook that observes operations.
 
 - name: a client without a hook sends only the caller's labels
-  why: an older node rejects a push with labels
+  why: the client's labels describe its leases, and would enlarge every item
   client: { labels: { zone: z } }
   hold: [queue.push, lock.acquire]
   steps:
-    - { supports: [itemLabels] }
     - { call: plain, do: push, queue: q, value: 1 }
     - { request: first, op: queue.push, absent: [labels] }
     - { call: labelled, do: push, queue: q, value: 2, labels: { a: b } }
@@ -20,7 +19,6 @@
   client: { hook: { adds: { t: x } } }
   hold: [queue.push, kv.txn]
   steps:
-    - { supports: [itemLabels] }
     - { call: push, do: push, queue: q, value: 1 }
     - { request: first, op: queue.push, params: { labels: { t: x } } }
     - { answer: first }
@@ -33,36 +31,15 @@
       params:
         success: [{ push: { name: q, items: [{ value: "1", labels: { t: x } }, { value: "2", labels: { t: x } }] } }]
 
-- name: the first attempt of a push decides whether it has a hook's labels
-  why: an older node rejects labels, and a node rejects a retry that differs from the first attempt
+- name: a resent push has the same labels from its hook
+  why: a node rejects a retry that differs from the first attempt
   client: { hook: { adds: { t: x } } }
   hold: [queue.push]
   steps:
-    - { call: early, do: push, queue: q, value: 1 }
-    - { request: first, op: queue.push, absent: [labels] }
-    - { supports: [itemLabels] }
+    - { call: push, do: push, queue: q, value: 1 }
+    - { request: first, op: queue.push, params: { labels: { t: x } } }
     - { cut: true }
-    - { request: second, op: queue.push, again: first, absent: [labels] }
-    - { answer: second }
-    - { result: early }
-    - { call: late, do: push, queue: q, value: 2 }
-    - { request: third, op: queue.push, params: { labels: { t: x } } }
-    - { supports: [] }
-    - { cut: true }
-    - { request: fourth, op: queue.push, again: third, same: labels }
-
-- name: a hook's labels are sent once the node announces support for them
-  why: a connection can outlast a rolling upgrade by months
-  client: { hook: { adds: { t: x } } }
-  hold: [queue.push]
-  steps:
-    - { call: early, do: push, queue: q, value: 1 }
-    - { request: first, op: queue.push, absent: [labels] }
-    - { event: features, features: [itemLabels] }
-    - { answer: first }
-    - { result: early }
-    - { call: late, do: push, queue: q, value: 2 }
-    - { request: second, op: queue.push, params: { labels: { t: x } } }
+    - { request: second, op: queue.push, again: first, same: labels }
 
 - name: a hook's labels are omitted if they are invalid or do not fit
   why: tracing must never fail a push
@@ -77,7 +54,6 @@
         traceparent: x
   hold: [queue.push]
   steps:
-    - { supports: [itemLabels] }
     - call: push
       do: push
       queue: q

@@ -11,7 +11,7 @@ import (
 	"unicode"
 )
 
-const howToInstall = "Put the holdfast executable of release 0.4.0 or later on the PATH. " +
+const howToInstall = "Put the holdfast executable on the PATH. " +
 	"Alternatively, install Node.js, clone the Holdfast repository, run `npm ci` there, and set " +
 	"HOLDFAST_COMMAND to <clone>/node_modules/.bin/holdfast"
 

@@ -31,7 +31,7 @@
 //
 // # The holdfast command
 //
-// The cluster is run by "holdfast dev", release 0.4.0 or later. The package uses the first of these:
+// The cluster is run by "holdfast dev". The package uses the first of these:
 //
 //  1. The command in the variable HOLDFAST_COMMAND, such as "/opt/bin/holdfast". Quote words that
 //     contain spaces.

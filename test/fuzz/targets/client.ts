@@ -130,6 +130,8 @@ const welcome = fc.record(
     nodeId: mostly(fc.constant("a1")),
     leader: mostly(fc.constantFrom("a1", "a2")),
     leaderUrls: mostly(fc.array(mostly(fc.constant("http://node0:2379")), { maxLength: 2 })),
+    serving: mostly(fc.boolean()),
+    paceMs: mostly(fc.constant(500)),
     limits: anything,
     leases: mostly(fc.array(mostly(fc.record({ lease, ended: anything })), { maxLength: 2 })),
   },

@@ -23,7 +23,6 @@ if TYPE_CHECKING:
     from holdfast_client import Client
 
 END_WITHIN = 20
-_USAGE_ERROR = 2
 _IS_WINDOWS = sys.platform == "win32"
 _NAME = "holdfast.cmd" if _IS_WINDOWS else "holdfast"
 #: Windows has no SIGKILL, and kills a process for SIGTERM.
@@ -116,8 +115,8 @@ class Cluster:
         self._pids: dict[str, int] = {}
         # The cluster stops when its input closes, which happens even if this process is killed.
         line = self._start(command, "--until-stdin-closes")
-        # A wrapper such as `docker run` may not pass the input on, and old releases lack the flag.
-        if not line and self._process.wait() in (0, _USAGE_ERROR):
+        # A wrapper such as `docker run` may not pass the input on.
+        if not line and self._process.wait() == 0:
             line = self._start(command)
         if not line:
             code = self._process.wait()
@@ -183,8 +182,6 @@ class Cluster:
 
         With ``tenants``, also turns tenants off, which deletes their limits, pauses and used rates.
         """
-        from holdfast_client import HoldfastError
-
         client.call("kv.delete", {"prefix": "", "locks": True})
         for listed in _listed(client, "queue.list", "queues", "name"):
             queue = client.queue(listed["name"])
@@ -195,12 +192,7 @@ class Cluster:
             queue.configure(**client.queue(_UNUSED_QUEUE).inspect()["settings"], **off)
         for one in _listed(client, "sequence.list", "sequences", "name"):
             client.sequence(one["name"]).drop(one["nextNumber"])
-        try:
-            defined = [job["job"] for job in client.jobs(runs=0) if "definition" in job]
-        except HoldfastError as error:
-            if error.code != "UNKNOWN_OPERATION":  # Nodes before 0.4.0 store no definitions.
-                raise
-            defined = []
+        defined = [job["job"] for job in client.jobs(runs=0) if "definition" in job]
         for name in defined:
             client.schedule(name).forget()
         for job in _listed(client, "slot.jobs", "jobs", "job"):

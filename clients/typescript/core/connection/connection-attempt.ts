@@ -67,10 +67,6 @@ export interface WireListener {
   onClose(reason: string): void;
 }
 
-/** Whether `message` is a welcome, or an error that applies to the whole connection. */
-const isHelloResponse = (message: unknown): boolean =>
-  isFields(message) && (message.welcome !== undefined || message.id === 0);
-
 export class ConnectionAttempt {
   readonly target: AttemptTarget;
   /** The keep-alive that was sent with the hello message, if any. */
@@ -261,17 +257,14 @@ export class ConnectionAttempt {
 
   #receive(frame: Uint8Array): void {
     try {
-      const messages = decodeFrame(frame);
-      // Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
-      const isFirst = (one: unknown): boolean => this.renewal === null || isHelloResponse(one);
-      const helloResponse = this.welcome === null ? messages.find(isFirst) : undefined;
-      this.#early = [...this.#early, ...messages.filter(one => one !== helloResponse)];
-      if (helloResponse !== undefined)
-        this.#onHelloResponse(isFields(helloResponse) ? helloResponse : {});
+      let messages = decodeFrame(frame);
+      if (this.welcome === null && messages.length > 0) {
+        this.#onHelloResponse(isFields(messages[0]) ? messages[0] : {});
+        messages = messages.slice(1);
+      }
+      this.#early = [...this.#early, ...messages];
       // Another cluster would report that the leases have ended, so its welcome is checked first.
-      const needsCheck = this.#hello.objectionTo !== undefined || this.#unconfirmed.length > 0;
-      const isChecked = this.welcome !== null || !needsCheck;
-      if (isChecked && !this.#isOver) this.renewal?.receive(this.#early);
+      if (!this.#isOver) this.renewal?.receive(this.#early);
     } catch (error) {
       if (!(error instanceof FrameError || error instanceof MessageError)) throw error;
       this.fail(`invalid frame: ${error.message}`);
@@ -291,7 +284,10 @@ export class ConnectionAttempt {
     this.roundTripMs = this.#platform.monotonicMs() - this.#helloSentAtMs;
     if (this.#unconfirmed.length > 0 && !this.target.known.isLastCluster(welcome.clusterId))
       this.#failUnconfirmed("the node belongs to another cluster");
-    else if (objection === null) this.welcome = welcome;
-    else this.fail(objection);
+    else if (objection !== null) this.fail(objection);
+    // A node that states no pace would close the connection at every probe.
+    else if (welcome.paceMs === undefined)
+      this.fail("the node is too old for this client; upgrade the nodes first");
+    else this.welcome = welcome;
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Keeps the address book up to date. The client lists the members after each connect, when the node
- * reports a change, and periodically. The periodic request covers nodes up to version 0.3.0, which
- * report no changes, and it detects a dead connection or an isolated node while the client is idle.
+ * reports a change, and periodically. The periodic request detects a dead connection or an isolated
+ * node while the client is idle.
  */
 import type { HoldfastError } from "../errors.js";
 import type { Cancel, Platform, TlsFacts } from "../platform.js";
@@ -39,7 +39,6 @@ export class Discovery {
   /** Counts connects and disconnects, so that the failures of earlier connections are ignored. */
   #epoch = 0;
   #unanswered = 0;
-  #nodeNotifies = true;
 
   constructor(platform: Platform, rules: Omit<AddressRules, "tls">, owner: DiscoveryOwner) {
     this.#platform = platform;
@@ -50,7 +49,6 @@ export class Discovery {
 
   connected(clusterId: string): void {
     this.book.connected(clusterId);
-    this.#nodeNotifies = true;
     if (this.isActive) this.listSoon();
     else this.#list();
     this.isActive = true;
@@ -75,17 +73,13 @@ export class Discovery {
 
   #list(): void {
     const epoch = this.#epoch;
-    const params = this.#nodeNotifies ? { notify: true } : {};
     this.#unanswered += 1;
     this.#listAfter(REFRESH_AFTER_MS + this.#platform.below(REFRESH_AFTER_MS));
-    const call = new Call("cluster.status", params, ok => this.#listed(ok), HEALTH_CHECK);
+    const call = new Call("cluster.status", { notify: true }, ok => this.#listed(ok), HEALTH_CHECK);
     const listing = this.#owner.requests().run(call, LIST_WITHIN_MS, undefined);
     listing.catch(({ code, message }: HoldfastError) => {
       if (epoch !== this.#epoch) return;
-      if (code === "UNKNOWN_FIELD" && this.#nodeNotifies) {
-        this.#nodeNotifies = false;
-        this.#list();
-      } else if (code === "NOT_AUTHENTICATED" || code === "PERMISSION_DENIED") {
+      if (code === "NOT_AUTHENTICATED" || code === "PERMISSION_DENIED") {
         this.#report([`cannot discover the members, so only known addresses are used: ${message}`]);
       } else this.listSoon();
     });

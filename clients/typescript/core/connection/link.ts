@@ -271,13 +271,12 @@ export class Link {
     this.#openedAtMs = this.#platform.monotonicMs();
     this.#failures.clear();
     this.policy.paced(welcome.paceMs);
-    this.policy.connected(this.#openedAtMs, attempt.roundTripMs, welcome.serving !== false);
+    this.policy.connected(this.#openedAtMs, attempt.roundTripMs, welcome.serving);
     this.#prober = new Prober({
       platform: this.#platform,
       policy: this.policy,
       wire,
       client: this.#owner,
-      hasProbes: welcome.paceMs !== undefined,
       onVerdict: (doubt, isNew) => this.#onVerdict(attempt, doubt, isNew),
       onDead: () => this.reconnect(REASONS.silent),
     });

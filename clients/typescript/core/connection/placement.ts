@@ -31,8 +31,7 @@ const MAX_DOUBLINGS = 4;
 const STATUS_WITHIN_MS = 1_000;
 
 const isLeader = ({ leader, nodeId }: Welcome): boolean => leader === nodeId;
-const isServing = ({ leader, serving }: Welcome): boolean =>
-  leader !== undefined && serving !== false;
+const isServing = ({ leader, serving }: Welcome): boolean => leader !== undefined && serving;
 
 export class Placement {
   readonly #platform: Platform;

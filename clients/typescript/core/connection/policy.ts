@@ -8,10 +8,8 @@
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The pace until a node has stated one, and for nodes up to release 0.5.0, which state none. */
+/** The pace until a node has stated one. */
 const DEFAULT_PACE_MS = 1000;
-/** The pace for such a node if it reports `crowded`. */
-const CROWDED_PACE_MS = 5000;
 const MIN_PACE_MS = 100;
 /** After this many probes without a new request, the client probes half as often. */
 const EAGER_PROBES = 4;
@@ -100,10 +98,9 @@ export class Policy {
   #delay = { ms: 0, atMs: 0 };
 
   /** Takes the pace from a welcome, or from the response to a probe or a keep-alive. */
-  paced(paceMs: unknown, isCrowded?: boolean): void {
+  paced(paceMs: unknown): void {
     if (typeof paceMs === "number" && paceMs > 0)
       this.paceMs = clamp(paceMs, MIN_PACE_MS, LONGEST_WAIT_MS);
-    else if (isCrowded !== undefined) this.paceMs = isCrowded ? CROWDED_PACE_MS : DEFAULT_PACE_MS;
   }
 
   // The following methods judge the connection that is in use.

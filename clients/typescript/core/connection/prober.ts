@@ -11,8 +11,6 @@ export interface ProberOptions {
   readonly policy: Policy;
   readonly wire: Wire;
   readonly client: Pick<LinkOwner, "isBusy" | "bytesAhead" | "leaseLeftMs" | "nextRequestId">;
-  /** False for nodes up to release 0.5.0, which are asked for their status instead. */
-  readonly hasProbes: boolean;
   /** Called repeatedly while the connection is in doubt, and once when the doubt is over. */
   onVerdict(doubt: Doubt | null, isNew: boolean): void;
   onDead(): void;
@@ -48,11 +46,10 @@ export class Prober {
     policy.heard(nowMs);
     const response = messages.find(one => isFields(one) && one.id === this.#id);
     if (isFields(response)) {
-      // An error, such as a denied `cluster.status`, shows only that the connection works.
-      const { paceMs, serving, state = "ready" } = isFields(response.ok) ? response.ok : response;
+      const { paceMs, serving } = isFields(response.ok) ? response.ok : response;
       this.#id = 0;
       policy.paced(paceMs);
-      policy.answered(nowMs, serving !== false && state === "ready");
+      policy.answered(nowMs, serving !== false);
       if (client.leaseLeftMs() === Number.POSITIVE_INFINITY) policy.renewed();
       if (!client.isBusy()) policy.rested();
     }
@@ -71,7 +68,7 @@ export class Prober {
   }
 
   #woke(nowMs: number): void {
-    const { policy, client, wire, hasProbes, onDead } = this.#options;
+    const { policy, client, wire, onDead } = this.#options;
     this.#notePartialFrame(nowMs);
     policy.woke(nowMs);
     if (nowMs >= policy.deadAtMs) {
@@ -82,9 +79,7 @@ export class Prober {
       const id = client.nextRequestId();
       this.#id = id;
       policy.probed(nowMs, client.bytesAhead());
-      wire.send(
-        encodeFrame([hasProbes ? { probe: id } : { id, op: "cluster.status", params: {} }]),
-      );
+      wire.send(encodeFrame([{ probe: id }]));
     }
     this.review(nowMs);
   }

@@ -279,10 +279,9 @@ export class Search {
    * must have answered the keep-alive in the hello, because it may be just as slow as the old node.
    */
   #onWelcome(attempt: ConnectionAttempt, welcome: Welcome): void {
-    const { serving = welcome.leader !== undefined } = welcome;
     const renewal = attempt.renewal?.state;
     if (!this.#owner.isReplacing()) this.#found(attempt, welcome);
-    else if (!serving || renewal === "retry") attempt.fail(NOT_SERVING);
+    else if (!welcome.serving || renewal === "retry") attempt.fail(NOT_SERVING);
     else if (renewal !== "pending") this.#found(attempt, welcome);
   }
 

@@ -41,7 +41,7 @@ export class Service {
   }
 
   connected({ leader, serving }: Welcome): void {
-    this.setState(leader === undefined || serving === false ? "no-quorum" : "ready");
+    this.setState(leader === undefined || !serving ? "no-quorum" : "ready");
   }
 
   disconnected(): void {

@@ -40,8 +40,8 @@ export class HeldClaim extends HeldGrant implements Claim {
   }
 
   /**
-   * Finishes the run as unused. A plain release would count as an abandoned run, so a release is
-   * used only as a fallback for older nodes.
+   * Finishes the run as unused. A plain release would count as an abandoned run, so the claim is
+   * released only if that call fails.
    */
   override releaseUnused(): void {
     this.#finish("unused", undefined, undefined).catch(() => this.abandon());

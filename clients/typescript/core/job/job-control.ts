@@ -46,7 +46,7 @@ export class JobControl {
     const defined = await this.#call("job.define", params, options);
     this.context.log.scheduleWarnings(this.job, defined);
     const described = this.settings.forDescription();
-    // An older node does not know the operation.
+    // The description only serves operators, so its failure does not fail the definition.
     if (described !== null) await this.#call("job.describe", described, options).catch(() => {});
     return defined.changed === true;
   }

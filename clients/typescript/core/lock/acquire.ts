@@ -230,21 +230,15 @@ export class AcquireFlow<H extends HeldGrant> {
   /** Releases a lock that was granted after its caller gave up. */
   readonly #undo = (ok: Fields): void => {
     if (ok.key === undefined) return;
-    const lease = typeof ok.lease === "string" ? ok.lease : "";
-    const sendRelease = (op: OperationName, params: Fields): Promise<unknown> => {
-      const call = new Call(op, params, () => {}, RELEASE);
-      call.lease = lease;
-      return this.#context.requests.run(call, this.#context.timeoutMs, undefined);
-    };
     const { key } = ok;
-    const release = (): Promise<unknown> => sendRelease(this.#releaseOp, { key });
     // Finish the claim of a scheduled run as unused. A release would count as an abandoned run,
-    // which might close the run permanently. Older nodes support only the release.
-    const released =
+    // which might close the run permanently.
+    const call =
       this.#op === "slot.claim" || this.#op === "job.claim"
-        ? sendRelease("slot.finish", { key, outcome: "unused" }).catch(release)
-        : release();
-    released.catch(() => {});
+        ? new Call("slot.finish", { key, outcome: "unused" }, () => {}, RELEASE)
+        : new Call(this.#releaseOp, { key }, () => {}, RELEASE);
+    call.lease = typeof ok.lease === "string" ? ok.lease : "";
+    this.#context.requests.run(call, this.#context.timeoutMs, undefined).catch(() => {});
   };
 
   /**

@@ -1,7 +1,4 @@
-/**
- * Finds and cancels an item by its dedupe key, and reads an item by its id. These are functions,
- * because a new method of `Queue` would break the programs that implement that interface.
- */
+/** The functions that find and cancel an item by its dedupe key, and read an item by its id. */
 import { callOptions, checkOptions, invalid } from "../arguments.js";
 import type { ClientContext } from "../context.js";
 import type { Fields } from "../request/call.js";

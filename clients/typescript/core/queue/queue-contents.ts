@@ -47,8 +47,7 @@ export class QueueContents {
     checkOptions(options, ITEMS_OPTIONS);
     const { state, group, tenant } = options;
     checkFilter(options);
-    // Older nodes reject the parameter even if it is false.
-    const filter = { state, group, tenant, newestFirst: options.newestFirst || undefined };
+    const filter = { state, group, tenant, newestFirst: options.newestFirst };
     for await (const page of this.#pages(filter, options)) yield* page;
   }
 

@@ -177,7 +177,7 @@ export interface WorkOptions<T = unknown> {
   readonly maxPauseMs?: number;
   /**
    * Stores the type, the causes and the first stack frames of a handler's error, instead of only
-   * its message. Nodes older than 0.11.0 quote the frames in findings. Default: false.
+   * its message. Default: false.
    */
   readonly errorDetails?: boolean;
   /**

@@ -108,7 +108,7 @@ export type CallState = "idle" | "heldBack" | "queued" | "inFlight" | "parked" |
 export class Call {
   readonly op: OperationName;
   params: Readonly<Record<string, unknown>>;
-  /** `params` with the labels of a hook, sent instead if the cluster can store item labels. */
+  /** `params` with a hook's labels, sent instead. An item compares repeated calls by `params`. */
   labelledParams: Fields | null = null;
   /** Converts the response for the caller. May return a promise. */
   readonly decode: Decode;

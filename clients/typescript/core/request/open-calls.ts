@@ -24,8 +24,8 @@ const MAX_CALLS_IN_FLIGHT = 700;
  */
 export const MAX_WAITS_IN_FLIGHT = LIMITS.outstandingRequests - 2 * MAX_CALLS_IN_FLIGHT;
 /**
- * Generic waits use the room that both limits leave. A node before 0.10.0 has one limit for all
- * requests, whose remainder is for the {@link WaitReserve}, releases, keep-alives and streams.
+ * Generic waits use the room that both limits leave. The node counts them with the other waiting
+ * requests, and the remainder of its limit is for the {@link WaitReserve}.
  */
 const MAX_TOTAL_IN_FLIGHT = MAX_WAITS_IN_FLIGHT + MAX_CALLS_IN_FLIGHT;
 

@@ -154,12 +154,9 @@ export class Outbox {
   #takeReady(): Call[] {
     const ready: Call[] = [];
     const rest: Call[] = [];
-    const { features, isHoldingBack } = this.#link;
+    const { isHoldingBack } = this.#link;
     for (const call of this.#queue) {
       if (call.state !== "queued") continue;
-      // Only the first attempt decides, because a retry must be the same request.
-      if (call.labelledParams !== null && call.sentOrder === 0 && !features.includes("itemLabels"))
-        call.labelledParams = null;
       const bytes = sizeOf(call.labelledParams ?? call.params);
       const before = this.bytesInTransfer;
       const fits = before === 0 || before + bytes <= MAX_BYTES_IN_FLIGHT;

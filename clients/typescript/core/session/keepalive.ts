@@ -344,7 +344,7 @@ export class LeaseKeepAlive {
     return {
       params: { leases: leases.map(lease => lease.id), stamp: readings.stamp },
       onAnswer: ok => {
-        this.#policy.paced(ok.paceMs, ok.crowded === true);
+        this.#policy.paced(ok.paceMs);
         for (const one of listOf(ok.leases, "leases")) this.#onLeaseStatus(one, readings);
       },
     };

@@ -154,7 +154,7 @@ class Context:
             "push", name, item_count=item_count_of(call.op, call.params)
         )
         with nullcontext() if entered else Interception(hook, operation):
-            call.labelled = labelled_pushes(call.op, call.params, operation.labels)
+            call.params = labelled_pushes(call.op, call.params, operation.labels) or call.params
             return await self._run(call, timeout_ms, decode)
 
     async def _run(self, call: Call, timeout_ms: float, decode: Callable[[Fields], T]) -> T:

@@ -233,7 +233,7 @@ class Queue(HidesInternals, Generic[V]):
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
 
         With `error_details`, a failed item also stores the causes and the first stack frames of its
-        exception. Nodes older than 0.11.0 quote the frames in findings.
+        exception.
         """
         reject_generator("handle", handle)
         pause = longest_pause(max_pause, until_empty=until_empty)
@@ -390,8 +390,7 @@ class Queue(HidesInternals, Generic[V]):
         `group` and `tenant` limit the listing to one group or tenant. None is rejected.
         """
         only = {"state": state, **_part(group, tenant, None)}
-        # Older nodes reject the parameter even if it is false.
-        async for page in self._pages({**only, "newestFirst": newest_first or None}, None):
+        async for page in self._pages({**only, "newestFirst": newest_first}, None):
             for one in page:
                 yield one
 

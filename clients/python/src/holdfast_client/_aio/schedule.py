@@ -65,7 +65,8 @@ class Schedule(HidesInternals, JobControl):
         ok = await self._call("job.define", definition, timeout)
         warn_of_schedule(definition, ok)
         if self.settings.described is not None:
-            with suppress(HoldfastError):  # An older node does not know the operation.
+            # The description only serves operators, so its failure does not fail the definition.
+            with suppress(HoldfastError):
                 await self._call("job.describe", self.settings.described, timeout)
         return bool(ok["changed"])
 

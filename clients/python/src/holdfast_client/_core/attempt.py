@@ -210,13 +210,10 @@ class Attempt:
         if self._is_used:
             self._link.receive(messages)
             return
-        for message in messages:
-            # Nodes up to version 0.3.0 may answer the keep-alive before they send the welcome.
-            is_greeting = self.renewal is None or "welcome" in message or message.get("id") == 0
-            if self.welcome is None and is_greeting:
-                self._greeted(message)
-            else:
-                self._early.append(message)
+        if self.welcome is None and messages:
+            self._greeted(messages[0])
+            messages = messages[1:]
+        self._early += messages
         # Another cluster would report that the leases have ended, so its welcome is checked first.
         if self.welcome is None or self._is_over:
             return
@@ -237,6 +234,8 @@ class Attempt:
             objection := book.objection_to(self.at, welcome.get("clusterId"), welcome.get("nodeId"))
         ):
             self.fail(objection)
+        elif "paceMs" not in welcome:  # Such a node would close the connection at every probe.
+            self.fail("the node is too old for this client; upgrade the nodes first")
         else:
             self.welcome = welcome
             self.round_trip = self._platform.now() - self._greeted_at

@@ -187,7 +187,6 @@ class Call:
         "is_denial_final",
         "is_rejected_alone",
         "is_write",
-        "labelled",
         "last_failure",
         "lease",
         "limit",
@@ -215,8 +214,6 @@ class Call:
         #: A keep-alive adds nothing to the log, so its success does not show that writes succeed.
         self.is_write = op not in _READS and op != "lease.keepalive"
         self.params = params
-        #: `params` with the labels of a hook, sent instead if the cluster can store item labels.
-        self.labelled: Fields | None = None
         #: Called once, with the result or the error.
         self.done = done
         self.policy = policy

@@ -1,8 +1,7 @@
 """Keeps the address book up to date.
 
 The client lists the members after each connect, when the node reports a change, and periodically.
-The periodic request covers nodes up to version 0.3.0, which report no changes, and it detects a
-dead connection or an isolated node while the client is idle.
+The periodic request detects a dead connection or an isolated node while the client is idle.
 """
 
 from __future__ import annotations
@@ -59,14 +58,13 @@ class Discovery:
         self._reported: list[str] = []
         self._cancel: Cancel = lambda: None
         self._unanswered = 0
-        self._node_notifies = True
         placement.requests.on_members_changed = self._list_soon
         if memory.members is not None:
             book.learn(memory.members)
 
     def connected(self, cluster: str) -> None:
         self._book.connected(cluster)
-        self._is_connected = self._node_notifies = True
+        self._is_connected = True
         if self.is_active:
             self._list_soon()
         else:
@@ -88,10 +86,9 @@ class Discovery:
         self._cancel = self._platform.after(delay_ms, self._list)
 
     def _list(self) -> None:
-        params = {"notify": True} if self._node_notifies else {}
         self._unanswered += 1
         self._list_after(REFRESH_AFTER_MS * (1 + self._platform.random()))
-        call = Call("cluster.status", params, self._answered, KEEPALIVE)
+        call = Call("cluster.status", {"notify": True}, self._answered, KEEPALIVE)
         self._placement.requests.run(call, LIST_WITHIN_MS)
 
     def _answered(self, status: Fields | None, error: HoldfastError | None) -> None:
@@ -104,9 +101,6 @@ class Discovery:
             # The node may have missed changes. If it stays without a quorum, the client leaves it.
             self._service.on_service(False)
             self._list_soon()
-        elif error.code == "UNKNOWN_FIELD" and self._node_notifies:
-            self._node_notifies = False
-            self._list()
         elif error.code in ("NOT_AUTHENTICATED", "PERMISSION_DENIED"):
             why = error.message
             self._report([f"cannot discover the members, so only known addresses are used: {why}"])

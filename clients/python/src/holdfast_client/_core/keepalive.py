@@ -278,7 +278,7 @@ class KeepAlive:
 
     def _request(self, leases: list[Lease], stamp: int) -> tuple[Fields, Callable[[Fields], None]]:
         def on_answer(ok: Fields) -> None:
-            self._policy.paced(ok.get("paceMs"), ok.get("crowded") is True)
+            self._policy.paced(ok.get("paceMs"))
             for status in ok.get("leases") or []:
                 self._kept(status, stamp)
 

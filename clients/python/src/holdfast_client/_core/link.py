@@ -228,7 +228,7 @@ class Link:
         self.suspects.clear()
         self.policy.paced(welcome.get("paceMs"))
         self.policy.connected(now, attempt.round_trip, welcome.get("serving") is not False)
-        self.prober = Prober(self._platform, self, attempt.wire, "paceMs" in welcome)
+        self.prober = Prober(self._platform, self, attempt.wire)
         self.owner.on_open(welcome, attempt.renewal)
         if self.is_open and early:
             self.owner.on_messages(early)

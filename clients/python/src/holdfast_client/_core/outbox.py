@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from typing import Any, Callable
 
 from ..errors import HoldfastError
@@ -38,8 +37,6 @@ class Outbox:
         #: True if the last frame contained one request, so the caller is probably not concurrent.
         self._is_sequential = False
         self.bytes = 0
-        #: The optional features that the whole cluster supports, according to the connected node.
-        self.features: Sequence[str] = ()
 
     def add(self, call: Call, is_alone: bool = False) -> None:
         """`is_alone` means that the client has no other open request."""
@@ -98,10 +95,8 @@ class Outbox:
         for call in self._queue:
             if call.state is not State.QUEUED:
                 continue
-            params = call.params
-            if call.labelled is not None and "itemLabels" in self.features:
-                params = call.labelled
-            size = size_of(params) if call.policy.is_limited and not call.policy.is_queued else 0
+            is_counted = call.policy.is_limited and not call.policy.is_queued
+            size = size_of(call.params) if is_counted else 0
             is_full = self.bytes > 0 and self.bytes + size > MAX_BYTES
             # Releases and keep-alives are always sent. Requests that wait in the cluster do not
             # count towards the limit while they wait.
@@ -109,8 +104,6 @@ class Outbox:
             if is_held or ((rest or is_full) and not call.policy.overtakes):
                 rest.append(call)
                 continue
-            # Only the first attempt decides about labels, because a retry must be the same request.
-            call.params, call.labelled = params, None
             call.bytes = size
             self.bytes += size
             call.state = State.IN_FLIGHT

@@ -12,10 +12,8 @@ from typing import Literal, NamedTuple, Union
 
 from .platform import FOREVER
 
-#: The pace until a node has stated one, and for nodes up to release 0.5.0, which state none.
+#: The pace until a node has stated one.
 DEFAULT_PACE_MS = 1000
-#: The pace for such a node if it reports `crowded`.
-CROWDED_PACE_MS = 5000
 MIN_PACE_MS = 100
 #: After this many probes without a new request, the client probes half as often.
 EAGER_PROBES = 4
@@ -105,12 +103,10 @@ class Policy:
         #: The longest recent delay of a probe, on this or an earlier connection.
         self._longest_delay = self._delayed_at = 0.0
 
-    def paced(self, pace: object, is_crowded: bool | None = None) -> None:
+    def paced(self, pace: object) -> None:
         """Takes the pace from a welcome, or from the response to a probe or a keep-alive."""
         if isinstance(pace, (int, float)) and pace > 0:
             self.pace = _clamp(pace, MIN_PACE_MS, LONGEST_WAIT_MS)
-        elif is_crowded is not None:
-            self.pace = CROWDED_PACE_MS if is_crowded else DEFAULT_PACE_MS
 
     # The following methods judge the connection that is in use.
 

@@ -13,14 +13,11 @@ if TYPE_CHECKING:
 
 
 class Prober:
-    """`has_probes` is False for nodes up to release 0.5.0, which are asked for their status."""
-
-    def __init__(self, platform: Platform, link: Link, wire: Wire, has_probes: bool) -> None:
+    def __init__(self, platform: Platform, link: Link, wire: Wire) -> None:
         self._platform = platform
         self._link = link
         self._policy = link.policy
         self._wire = wire
-        self._has_probes = has_probes
         self.doubt: Doubt | None = None
         self._timer = DeadlineTimer(platform, self._woke)
         #: The id of the unanswered probe, or 0.
@@ -38,12 +35,10 @@ class Prober:
         policy.heard(now)
         response = next((one for one in messages if one.get("id") == self._id), None)
         if response is not None:
-            # An error, such as a denied `cluster.status`, shows only that the connection works.
             ok = response["ok"] if isinstance(response.get("ok"), dict) else {}
-            is_ready = ok.get("state", "ready") == "ready"
             self._id = 0
             policy.paced(ok.get("paceMs"))
-            policy.answered(now, ok.get("serving") is not False and is_ready)
+            policy.answered(now, ok.get("serving") is not False)
             if self._link.owner.lease_left() == FOREVER:
                 policy.renewed()
             if not self._link.owner.is_busy():
@@ -68,8 +63,7 @@ class Prober:
         if now >= self._policy.probe_at:
             self._id = self._link.owner.next_request_id()
             self._policy.probed(now, self._link.owner.bytes_ahead())
-            status = {"id": self._id, "op": "cluster.status", "params": {}}
-            self._wire.send(frame_of([{"probe": self._id} if self._has_probes else status]))
+            self._wire.send(frame_of([{"probe": self._id}]))
         self.review(now)
         return FOREVER
 

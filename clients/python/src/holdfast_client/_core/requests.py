@@ -6,6 +6,7 @@ It assigns ids, retries after a lost connection or a temporary failure, and enfo
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
@@ -80,6 +81,8 @@ class Requests:
         #: Called with True when the node can serve requests, and with False when it cannot.
         self._on_service = on_service
         self._calls = OpenCalls()
+        #: The optional features that the whole cluster supports, according to the connected node.
+        self._features: Sequence[str] = ()
         self._outbox = Outbox(platform, link, lambda: self._calls.lowest, self.fail)
         self._deadlines = DeadlineTimer(platform, self._look)
         self.earlier_leases = EarlierLeases(
@@ -239,7 +242,7 @@ class Requests:
 
     def note_features(self, message: Fields) -> None:
         """Takes the cluster's features from a welcome or an event."""
-        self._outbox.features = message.get("features") or ()
+        self._features = message.get("features") or ()
 
     def connected(self) -> None:
         self._one_cluster.connected()
@@ -407,7 +410,7 @@ class Requests:
         Only the check of the token can reveal a rejection that was stored before an upgrade.
         """
         is_checked = self._link.has_new_tokens and not call.is_denial_final
-        return is_checked and "retryAfterLogin" in self._outbox.features
+        return is_checked and "retryAfterLogin" in self._features
 
     def _renumber(self, call: Call) -> None:
         self._outbox.settled(call)

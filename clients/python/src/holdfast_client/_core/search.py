@@ -242,11 +242,10 @@ class Search:
         To replace a connection, a node must be serving, and must have answered the keep-alive in
         the hello, because it may be just as slow as the old node.
         """
-        is_serving = welcome.get("serving", welcome.get("leader") is not None)
         renewal = None if attempt.renewal is None else attempt.renewal.state
         if not self._link.is_open:
             self._found(attempt, welcome)
-        elif not is_serving or renewal == "retry":
+        elif welcome.get("serving") is False or renewal == "retry":
             attempt.fail(NOT_SERVING)
         elif renewal != "pending":
             self._found(attempt, welcome)

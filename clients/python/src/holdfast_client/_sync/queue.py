@@ -169,7 +169,7 @@ class Queue(Bridge[AioQueue[V]]):
         `max_pause`. The default is 10 seconds, or 0 with `until_empty`, and 0 turns the pauses off.
 
         With `error_details`, a failed item also stores the causes and the first stack frames of its
-        exception. Nodes older than 0.11.0 quote the frames in findings.
+        exception.
 
         If `on_error` is given, it receives the failures of handlers and acknowledgements, which are
         otherwise logged. Calling ``sys.exit()`` in `handle` fails the attempt and stops the worker,
