@@ -90,5 +90,5 @@ export type {
   TxnStepResult,
 } from "./txn.js";
 export { notUpgraded, unexpectedFormat } from "./upgrade-error.js";
-export { buildVersion, isBefore080 } from "./version.js";
+export { buildVersion } from "./version.js";
 export { ordinal, plural, shellWord } from "./words.js";

@@ -11,6 +11,3 @@ export function buildVersion(manifest: string, commit: string = COMMIT): string 
   const { version } = JSON.parse(manifest) as { version: string };
   return version.endsWith("-dev") && commit !== "" ? `${version}+${commit}` : version;
 }
-
-/** Whether a node's version lacks what 0.8.0 added without a new log format, such as the manual. */
-export const isBefore080 = (version: string): boolean => /^0\.[1-7]\./.test(version);
