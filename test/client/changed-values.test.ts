@@ -52,6 +52,14 @@ test("any tree of JSON values and large integers is decoded as it was encoded", 
   fc.assert(fc.property(tree, value => void expect(fromJson(toJson(value))).toEqual(value)));
 });
 
+test("an array with named properties is rejected, and its elements alone are accepted", () => {
+  const page = Object.assign([1, 2], { total: 40 });
+  for (const value of [page, { page }, [2n ** 60n, page], /(?<id>a)/.exec("a")])
+    expect(() => toJson(value)).toThrow(/named properties of an array.*\[\.\.\.array\]/);
+  expect(toJson([...page])).toBe("[1,2]");
+  expect(toJson(Object.defineProperty([1], "hidden", { value: 1 }))).toBe("[1]");
+});
+
 test("a value that loses no data is stored as JSON.stringify stores it", () => {
   class Order {
     id = 1;

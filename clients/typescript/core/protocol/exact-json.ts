@@ -26,6 +26,11 @@ const ADD_TO_JSON = "give the class a toJSON method, or convert the value to a p
 type Parts = Record<string, unknown>;
 type Loss = readonly [lost: string, advice?: string];
 
+const NAMED_PARTS: Loss = [
+  "the named properties of an array",
+  "use an object, or copy only the elements with [...array]",
+];
+
 /** Encodes `value`. Throws `INVALID_PARAMETER` if JSON would lose a part of it. */
 export function toJson(value: unknown): string {
   const text = isOrdinary(value, 0) ? JSON.stringify(value) : checkedJson(value);
@@ -112,7 +117,7 @@ function isOrdinary(value: unknown, depth: number): boolean {
   if (toJSON !== undefined) return toJSON === Date.prototype.toJSON && !isInvalidDate(value);
   if (Array.isArray(value)) {
     for (const part of value) if (part === undefined || !isOrdinary(part, depth + 1)) return false;
-    return value.constructor === Array;
+    return value.constructor === Array && !hasNamedParts(value);
   }
   if (!isPlain(value) && (hidesData(value) || hasPrivateFields(value))) return false;
   for (const name in value) if (!isOrdinary((value as Parts)[name], depth + 1)) return false;
@@ -156,8 +161,13 @@ function lossOf(holder: Parts, name: string, part: unknown): Loss | null {
   if (part === null) return isInvalidDate(holder[name]) ? ["an invalid Date"] : null;
   if (typeof part !== "object" || isPlain(part)) return null;
   if (hasPrivateFields(part)) return [`the private fields of ${classOf(part)}`, ADD_TO_JSON];
-  return !Array.isArray(part) && hidesData(part) ? [`the ${classOf(part)}`] : null;
+  if (Array.isArray(part)) return hasNamedParts(part) ? NAMED_PARTS : null;
+  return hidesData(part) ? [`the ${classOf(part)}`] : null;
 }
+
+/** An array with holes may go unnoticed here, but is rejected for its undefined elements. */
+const hasNamedParts = (array: readonly unknown[]): boolean =>
+  Object.values(array).length > array.length;
 
 /** Returns whether the data of an instance is not in its enumerable properties. */
 function hidesData(value: object): boolean {
