@@ -16,7 +16,8 @@ async function stranger(host: string, port: number) {
     socket.on("error", () => {});
     socket.on("message", frame => {
       frames.push(String(frame));
-      socket.send(JSON.stringify([{ welcome: { clusterId: "0123456789abcdef" } }]));
+      const welcome = { clusterId: "0123456789abcdef", paceMs: 1000, serving: true };
+      socket.send(JSON.stringify([{ welcome }]));
     });
   });
   onTestFinished(() => server.close());

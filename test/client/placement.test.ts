@@ -51,7 +51,7 @@ test("a move reports a lock that was lost during the move", async () => {
 test("a move to a node of another cluster is cancelled and does not affect a lock", async () => {
   const client = cluster.connect();
   const held = await cluster.outcome(client.lock("a").acquire());
-  leader.welcome = { ...leader.welcome, clusterId: "other" };
+  leader.welcome = { ...leader.welcome, clusterId: "other", paceMs: 1000, serving: true };
   leader.receive = (connection, [, keepAlive]) => {
     const { leases } = (keepAlive as { params: { leases: string[] } }).params;
     const ended = leases.map(lease => ({ lease, ended: { reason: "forgotten" } }));

@@ -145,7 +145,7 @@ def test_a_move_to_a_node_of_another_cluster_does_not_end_the_lease():
     holder = Holder()
     wire = holder.move()
     holder.pass_time(10)
-    stranger = {"welcome": {"clusterId": "other", "nodeId": "2", "leader": "2"}}
+    stranger = {"welcome": {**WELCOME["welcome"], "clusterId": "other", "nodeId": "2"}}
     wire.tell(stranger, wire.renewed(ended={"reason": "expired"}))
     assert holder.lease.is_proven
     assert [one.is_open for one in holder.wires] == [True, False]

@@ -24,6 +24,20 @@ test("the features are rejected until the log has format 10", () => {
   expect(codes()).toEqual(Array(5).fill("ok"));
 });
 
+test("the mode latest and a purge of waiting items are rejected until the log has format 11", () => {
+  const upgrade = writeFormat(10);
+  const s = new Cluster(3);
+  const codes = () =>
+    [
+      s.client().call("queue.push", { ...push, dedupeMode: "latest" }),
+      s.client().call("queue.purge", { name, state: "waiting" }),
+    ].map(call => (s.code(call) === "ok" ? "ok" : JSON.stringify(call.outcome)));
+  expect(codes()).toEqual(Array(2).fill(expect.stringContaining("newer log format")));
+  upgrade();
+  s.loop.advance(35_000);
+  expect(codes()).toEqual(["ok", "ok"]);
+});
+
 test("a listing shows a key only for its holder, and levels only with priorities", () => {
   writeFormat(12);
   const s = new Cluster(3);
