@@ -32,7 +32,7 @@ function membersTable({ members, newestFormat }: Status): string {
   const rows = members.map(({ name, standby, version, newestFormat: own }) => [
     textOf(name) + (standby === true ? " (standby)" : ""),
     version ?? "unreachable",
-    own === undefined ? "" : `${own}${own < newestFormat ? " (too old)" : ""}`,
+    own === undefined ? "" : `${own}${own < newestFormat ? " (not upgraded)" : ""}`,
   ]);
   return table(["MEMBER", "RELEASE", "NEWEST FORMAT"], rows, { isWhole: true });
 }

@@ -10,6 +10,7 @@ import type { Term } from "../../base/ids.js";
 import type { Bytes, Random, Secrets } from "../../base/ports.js";
 import type { ReplicatedLog } from "../../log/port/index.js";
 import {
+  BASE_ENTRY_FORMAT,
   type Command,
   checkPermission,
   encodeCommand,
@@ -35,7 +36,7 @@ import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.
 import type { Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
-import { notFinalized, unavailable } from "./results/failure.js";
+import { leaderNotUpgraded, notFinalized, unavailable } from "./results/failure.js";
 import { failureOf } from "./results/refusals.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 
@@ -181,7 +182,7 @@ export class Kernel extends KernelParts {
   ): Failure | null {
     const { proposals, boot, scratch, time } = this;
     const newer = newerOption(command, this.machine.entryFormat);
-    if (newer !== null) return this.#notYet(newer);
+    if (newer !== null) return this.#notYet(command, newer);
     const { caller = UNKNOWN } = proposer;
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
@@ -210,10 +211,12 @@ export class Kernel extends KernelParts {
    * this node may not have learned the cluster's format yet. The failure is also retryable for a
    * short time after the first such command, because a new cluster needs a moment to choose it.
    */
-  #notYet(newer: string): Failure {
+  #notYet(command: Command, newer: string): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
     this.#formatAwaitedUntilMs ??= this.time.nowMs() + FORMAT_AGREEMENT_MS;
-    return notFinalized(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
+    const reject =
+      newerOption(command, BASE_ENTRY_FORMAT) === null ? leaderNotUpgraded : notFinalized;
+    return reject(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
   }
 
   /** Logs the command if enforced access control would deny the command. */

@@ -35,6 +35,7 @@ class Member {
   /** The newest entry format that its release reads. The default is that of the last release. */
   newestFormat = BASE_ENTRY_FORMAT;
   formatDelayMs = 0;
+  losesFormat = false;
   appliedIndex = 0;
   skipped: string[] = [];
   isUp = false;
@@ -136,7 +137,9 @@ class Member {
         cluster.loop.after(1, () => {
           if (!peer.isUp) done(null);
           else if (request[1] === RPC.entryFormat)
-            cluster.loop.after(peer.formatDelayMs, () => done(Uint8Array.of(peer.newestFormat)));
+            cluster.loop.after(peer.formatDelayMs, () =>
+              done(peer.losesFormat ? null : Uint8Array.of(peer.newestFormat)),
+            );
           else peer.rpc?.received(request, done);
         });
       },
@@ -150,7 +153,7 @@ class Members {
   term = 1;
   leader: Member | null = null;
 
-  constructor(readonly entryFormat = BASE_ENTRY_FORMAT) {}
+  constructor(public entryFormat = BASE_ENTRY_FORMAT) {}
 
   /** The command crashes these members. */
   crash(...members: readonly Member[]): void {
@@ -381,5 +384,70 @@ describe("a member whose state has an old entry format", () => {
   it("leads without a frozen member, and keeps leading if that member is too old", () => {
     const frozen = { ...OLD, formatDelayMs: 4 * RELEASE_WAIT_MS };
     expect(leadWith({}, frozen)).toEqual(["applied", LAST_INDEX]);
+  });
+
+  it("does not count a lost reply as a confirmation", () => {
+    const lost = { losesFormat: true };
+    expect(leadWith(lost, lost)).toEqual([`waits after ${POISON_INDEX - 1}`, POISON_INDEX - 1]);
+  });
+
+  it("leads as the only voter while its standbys are down", () => {
+    const absent = { role: "learner", isUp: false };
+    expect(leadWith(absent, absent)).toEqual(["applied", LAST_INDEX]);
+  });
+
+  it.each([
+    [BASE_ENTRY_FORMAT - 1, "MEMBER_TOO_OLD"],
+    [BASE_ENTRY_FORMAT, "applied"],
+  ])("follows, and gets an old member's reply late, on format %i: %s", (format, outcome) => {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2, n3] = s.all;
+    for (const member of s.all) member.start(ABSENT);
+    Object.assign(n3, OLD, { formatDelayMs: 4_000 });
+    s.loop.after(2_000, () => Object.assign(s, { entryFormat: format }));
+    expect(s.run(n1, [n2])).toEqual([outcome]);
+  });
+
+  it("asks again in a later term, because a member may have been rolled back", () => {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2, n3] = s.all;
+    for (const member of s.all) member.start(ABSENT);
+    s.run(n2);
+    for (const member of [n2, n3]) Object.assign(member, OLD);
+    s.run(n1);
+    expect(n1.guard?.mayApply(LAST_INDEX + 1)).toBe(false);
+  });
+
+  /** The old member returns after the other members have started to serve. */
+  function withReturnedMember() {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2, n3] = s.all;
+    for (const member of [n1, n2]) member.start(ABSENT);
+    expect(s.run(n1, [n1, n2])).toEqual(["applied", "applied"]);
+    Object.assign(n3, OLD, { isUp: true });
+    return s;
+  }
+
+  it("only warns once it has served, so that a change of leader keeps the quorum", () => {
+    const s = withReturnedMember();
+    const [n1, n2] = s.all;
+    expect(s.run(n2, [n1, n2])).toEqual(["applied", "applied"]);
+    for (const member of [n1, n2]) {
+      expect(member.guard?.mayApply(LAST_INDEX + 1)).toBe(true);
+      expect(member.warnings).toEqual([expect.stringMatching(/n3 .* too old .* Upgrade n3$/)]);
+    }
+  });
+
+  it("does not lead a majority that needs the old member, until that member is upgraded", () => {
+    const s = withReturnedMember();
+    const [n1, n2, n3] = s.all;
+    n1.isUp = false;
+    n3.start(ABSENT);
+    s.run(n2, [n2]);
+    expect([n2.failure, n2.guard?.mayApply(LAST_INDEX + 1)]).toEqual([null, false]);
+    expect(n2.warnings).toHaveLength(1);
+    n3.newestFormat = BASE_ENTRY_FORMAT;
+    s.loop.advance(2_000);
+    expect(n2.guard?.mayApply(LAST_INDEX + 1)).toBe(true);
   });
 });

@@ -19,6 +19,12 @@ describe("a new cluster", () => {
     expect(new MixedCluster([], nodes).put()).toEqual([ENTRY_FORMAT]);
   });
 
+  test("reports the base format until it has chosen", () => {
+    expect(new MixedCluster([]).replicas[0]!.coordinator.status().counters.log_format).toBe(
+      BASE_ENTRY_FORMAT,
+    );
+  });
+
   test("waits for it only until its last member has started", () => {
     const s = new MixedCluster([]);
     s.down.add(3);
@@ -163,7 +169,7 @@ describe("under a leader of the previous release that has kept format 8", () => 
     const { s, upgrade } = start();
     const ask = () => s.client(2).call("queue.configuretenants", { name: "q", label: "tenant" });
     const entries = s.logs.committed.length;
-    expect(() => s.result(ask())).toThrow(/needs a newer log format/);
+    expect(() => s.result(ask())).toThrow(/needs a newer log format .* an upgraded member leads/);
     expect(s.logs.committed).toHaveLength(entries);
     upgrade();
     s.logs.elect(s.log(3));

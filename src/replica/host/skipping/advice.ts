@@ -70,6 +70,10 @@ export const memberTooOld = (name: string): LogFailure => ({
     "version on all of them",
 });
 
+export const memberWillExit = (name: string): string =>
+  `the member ${name} runs a release that is too old to share a cluster with this version, and ` +
+  `cannot follow a leader of this version. Upgrade ${name}`;
+
 export const flagIgnored = (id: string): string =>
   `--skip-command=${id} is rejected: the command is not known to have crashed a majority of the ` +
   "members, so this member applies it";

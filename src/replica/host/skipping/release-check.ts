@@ -1,6 +1,6 @@
 /**
- * Finds the members that are older than the previous release. This node must exit before it writes
- * the base format, because their release could not open its data afterwards.
+ * Finds the members that are older than the previous release. A node that has just started must
+ * exit before it writes the base format, because their release could not open its data afterwards.
  */
 import type { NodeId } from "../../../base/ids.js";
 import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
@@ -19,13 +19,15 @@ export class ReleaseCheck {
   readonly #awaited = new Set<NodeId>();
   /** The members that are new enough. */
   readonly #passed = new Set<NodeId>();
+  /** The members that were too old. They are asked again, because they may be upgraded. */
+  readonly #reported = new Set<NodeId>();
 
   constructor(rpc: Pick<PeerRpc, "call">, nowMs: number) {
     this.#rpc = rpc;
     this.#untilMs = nowMs + RELEASE_WAIT_MS;
   }
 
-  /** Calls `replied` with the name of a member that is too old, and with null for other replies. */
+  /** Calls `replied` for each reply, with the member's name when it first proves to be too old. */
   ask(members: readonly Member[], replied: (tooOld: string | null) => void): void {
     for (const member of members) {
       const { id } = member;
@@ -34,7 +36,9 @@ export class ReleaseCheck {
       this.#rpc.call(id, READS_FORMAT, "newest", format => {
         this.#awaited.delete(id);
         if (format !== null && format >= BASE_ENTRY_FORMAT) this.#passed.add(id);
-        replied(format !== null && format < BASE_ENTRY_FORMAT ? nameOf(member) : null);
+        const isNews = format !== null && format < BASE_ENTRY_FORMAT && !this.#reported.has(id);
+        if (isNews) this.#reported.add(id);
+        replied(isNews ? nameOf(member) : null);
       });
     }
   }

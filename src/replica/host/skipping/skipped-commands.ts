@@ -19,6 +19,7 @@ import {
   awaitsMembers,
   flagIgnored,
   memberTooOld,
+  memberWillExit,
   mustSkip,
   skipRejected,
   skipRewritesHistory,
@@ -68,6 +69,8 @@ export class SkippedCommands {
   #leadership: Leadership | null = null;
   /** Null if the log had reached the base format when the leadership began. */
   #releases: ReleaseCheck | null = null;
+  /** True until the end of the first leadership under which this member has agreed. */
+  #isNewcomer = true;
   #agrees = false;
   #isWaiting = false;
   #cancelRetry: Cancel = () => {};
@@ -125,6 +128,7 @@ export class SkippedCommands {
     const now = log.leadership();
     if (now.term === this.#leadership?.term && now.leader === this.#leadership.leader) return;
     this.#leadership = now;
+    if (this.#agrees) this.#isNewcomer = false;
     this.#agrees = false;
     this.#survey.reset();
     this.#releases = this.#isLogOld() ? new ReleaseCheck(rpc, clock.monotonicMs()) : null;
@@ -233,12 +237,21 @@ export class SkippedCommands {
     this.#cancelRetry = clock.after(isUrgent ? URGENT_RETRY_MS : RETRY_MS, () => this.#ask());
     this.#survey.ask();
     this.#releases?.ask(this.#survey.others(), tooOld => {
-      // Once the log has the base format, or is about to get it, the old member exits instead.
-      const isTooLate = !this.#isLogOld() || (this.#agrees && this.#isLeader());
-      if (tooOld === null || isTooLate) this.#evaluate();
-      else if (this.#phase !== "stopped") this.#exit(null, memberTooOld(tooOld));
+      if (tooOld !== null && this.#phase !== "stopped") this.#metTooOld(tooOld);
+      this.#evaluate();
     });
     this.#evaluate();
+  }
+
+  /**
+   * Only a newcomer exits, because the cluster has just run without it. All other upgraded members
+   * find an old member at the same change of leader, and would take the quorum with them. Once the
+   * log has the base format, or is about to get it, the old member exits instead.
+   */
+  #metTooOld(name: string): void {
+    const isTooLate = !this.#isLogOld() || (this.#agrees && this.#isLeader());
+    if (this.#isNewcomer && !isTooLate) this.#exit(null, memberTooOld(name));
+    else this.#ports.warn(memberWillExit(name));
   }
 
   #isLogOld(): boolean {

@@ -69,6 +69,14 @@ export const notFinalized = (parameter: string, isRetryable: boolean): Failure =
   details: { parameter },
 });
 
+/** Finalizing would end the rollback needlessly, because an upgraded leader writes the format. */
+export const leaderNotUpgraded = (parameter: string, isRetryable: boolean): Failure => ({
+  ...notFinalized(parameter, isRetryable),
+  message:
+    `${parameter} needs a newer log format than the cluster uses; nothing was done. Upgrade the ` +
+    "remaining members. The format changes as soon as an upgraded member leads",
+});
+
 export const starting = (): Failure => ({
   code: "UNAVAILABLE",
   message:

@@ -1,5 +1,6 @@
 /** A member that has not learned that access control is enabled. */
 import { expect, onTestFinished, test, vi } from "vitest";
+import { nodeId } from "../../../../src/base/ids.js";
 import { ModeCheck } from "../../../../src/replica/features/access/mode-check.js";
 import { LeaseRpc } from "../../../../src/replica/features/leases/lease-rpc.js";
 import { RPC } from "../../../../src/replica/kernel/rpc/wire.js";
@@ -234,6 +235,16 @@ test("a member that applies the change a moment later rejects nothing in between
   s.client().call("auth.configure", { mode: "on" });
   s.loop.advance(300);
   expect(s.code(s.client(3).call("kv.range", OWN_STATE))).toBe("ok");
+});
+
+test("the leader answers the two empty keep-alives of a 0.12.0 member at once, and in order", () => {
+  const s = new Cluster(3);
+  s.loop.advance(1_000);
+  const codes = [RPC.uncheckedKeepAlive, RPC.keepAlive];
+  const answered: number[] = [];
+  for (const code of codes)
+    s.log(1).host.onRequest(nodeId(3), Uint8Array.of(1, code, 0), () => answered.push(code));
+  expect(answered).toEqual(codes);
 });
 
 test("without access control, a lagging member renews at once under a new leader", () => {

@@ -1,10 +1,12 @@
 /** When a member of a new cluster begins to report that it is ready. */
 import { afterEach, expect, test, vi } from "vitest";
+import { EntryFormat } from "../../../../src/replica/kernel/proposals/entry-format.js";
 import { BASE_ENTRY_FORMAT, ENTRY_FORMAT, StateMachine } from "../../../../src/state/index.js";
 import { COMMAND_CODEC } from "../../../../src/state/machine/command/table.js";
 import type { Cluster } from "../../cluster.js";
 import { FakeCluster, FakeLog } from "../../fake-log.js";
 import { MixedCluster } from "../../mixed-cluster.js";
+import { writeFormat } from "../../older-format.js";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -89,6 +91,15 @@ test("a member with the previous release delays readiness by at most 3 s", () =>
   expect(s.formats).toEqual([BASE_ENTRY_FORMAT]);
   s.loop.advance(3_000);
   expect(states(s)).toEqual(READY);
+});
+
+test("a member also waits if a first leader of the previous release begins with format 8", () => {
+  writeFormat(8);
+  vi.spyOn(EntryFormat.prototype, "isChoosing", "get").mockReturnValue(false);
+  const s = new MixedCluster([1]);
+  s.client().call("kv.put", { key: "k", value: "v" });
+  s.loop.runUntil(() => s.machines[1]?.entryFormat === 8, 1_000);
+  expect([s.machines[1]?.entryFormat, stateOf(s, 2)]).toEqual([8, "starting"]);
 });
 
 test("a member that starts with a log in the base format does not wait", () => {

@@ -18,7 +18,7 @@ test("the features are rejected until the log has format 10", () => {
       s.client().call("queue.configure", { name, keepDeadMs: 600_000 }),
       s.client().call("queue.configure", { name, priorityLabel: "level" }),
     ].map(call => (s.code(call) === "ok" ? "ok" : JSON.stringify(call.outcome)));
-  expect(codes()).toEqual(Array(5).fill(expect.stringContaining("upgrade finalize")));
+  expect(codes()).toEqual(Array(5).fill(expect.stringContaining("an upgraded member leads")));
   upgrade();
   s.loop.advance(35_000);
   expect(codes()).toEqual(Array(5).fill("ok"));
@@ -32,7 +32,7 @@ test("the mode latest and a purge of waiting items are rejected until the log ha
       s.client().call("queue.push", { ...push, dedupeMode: "latest" }),
       s.client().call("queue.purge", { name, state: "waiting" }),
     ].map(call => (s.code(call) === "ok" ? "ok" : JSON.stringify(call.outcome)));
-  expect(codes()).toEqual(Array(2).fill(expect.stringContaining("newer log format")));
+  expect(codes()).toEqual(Array(2).fill(expect.stringContaining("an upgraded member leads")));
   upgrade();
   s.loop.advance(35_000);
   expect(codes()).toEqual(["ok", "ok"]);
