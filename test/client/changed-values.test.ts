@@ -57,6 +57,12 @@ test("an array with named properties is rejected, and its elements alone are acc
   for (const value of [page, { page }, [2n ** 60n, page], /(?<id>a)/.exec("a")])
     expect(() => toJson(value)).toThrow(/named properties of an array.*\[\.\.\.array\]/);
   expect(toJson([...page])).toBe("[1,2]");
+  expect(toJson(Object.assign([1], { next: undefined, more() {} }))).toBe("[1]");
+  class Rows extends Array {
+    readonly #count = 0;
+    count = (): number => this.#count;
+  }
+  expect(() => toJson(new Rows())).toThrow(/private fields of Rows.*\[\.\.\.array\]/);
   expect(toJson(Object.defineProperty([1], "hidden", { value: 1 }))).toBe("[1]");
 });
 

@@ -22,14 +22,10 @@ const MAX_QUICK_DEPTH = 64;
 const HIDING_TAGS = new Set(["ArrayBuffer", "Error", "Map", "Number", "Promise", "RegExp", "Set"]);
 const CONVERT = "convert it to arrays, plain objects, strings or finite numbers";
 const ADD_TO_JSON = "give the class a toJSON method, or convert the value to a plain object";
+const COPY_ELEMENTS = "use an object or a toJSON method, or copy only the elements with [...array]";
 
 type Parts = Record<string, unknown>;
 type Loss = readonly [lost: string, advice?: string];
-
-const NAMED_PARTS: Loss = [
-  "the named properties of an array",
-  "use an object, or copy only the elements with [...array]",
-];
 
 /** Encodes `value`. Throws `INVALID_PARAMETER` if JSON would lose a part of it. */
 export function toJson(value: unknown): string {
@@ -160,14 +156,21 @@ function lossOf(holder: Parts, name: string, part: unknown): Loss | null {
     return ["an undefined array element", "remove the element, or use null"];
   if (part === null) return isInvalidDate(holder[name]) ? ["an invalid Date"] : null;
   if (typeof part !== "object" || isPlain(part)) return null;
-  if (hasPrivateFields(part)) return [`the private fields of ${classOf(part)}`, ADD_TO_JSON];
-  if (Array.isArray(part)) return hasNamedParts(part) ? NAMED_PARTS : null;
+  const advice = Array.isArray(part) ? COPY_ELEMENTS : ADD_TO_JSON;
+  if (hasPrivateFields(part)) return [`the private fields of ${classOf(part)}`, advice];
+  if (Array.isArray(part))
+    return hasNamedParts(part) ? ["the named properties of an array", advice] : null;
   return hidesData(part) ? [`the ${classOf(part)}`] : null;
 }
 
-/** An array with holes may go unnoticed here, but is rejected for its undefined elements. */
+/**
+ * Named properties follow the elements. An array with holes may go unnoticed here, but is rejected
+ * for its undefined elements.
+ */
 const hasNamedParts = (array: readonly unknown[]): boolean =>
-  Object.values(array).length > array.length;
+  Object.values(array)
+    .slice(array.length)
+    .some(part => part !== undefined && typeof part !== "function");
 
 /** Returns whether the data of an instance is not in its enumerable properties. */
 function hidesData(value: object): boolean {
