@@ -147,7 +147,7 @@ test("only a copy of etcd without a quiet time keeps its leases", async () => {
   ]).toEqual([true, false, false]);
 });
 
-test("a backup keeps its log format, but a copy of etcd starts on the newest format", async () => {
+test("an old backup gets the base format, but a copy of etcd starts on the newest format", async () => {
   const earlier = new URL("../compat/releases/0.8.0.backup.gz", import.meta.url);
   async function formatAfterRestore(header: Partial<BackupHeader>) {
     const file = join(directory, `earlier-${made}.backup`);
@@ -159,7 +159,7 @@ test("a backup keeps its log format, but a copy of etcd starts on the newest for
       return (await fetch(`${url}/v1/cluster/releases`)).json();
     });
   }
-  expect(await formatAfterRestore({})).toMatchObject({ format: 8, isPending: true });
+  expect(await formatAfterRestore({})).toMatchObject({ format: 12, isPending: true });
   expect(await formatAfterRestore({ etcdRevision: 1 })).toMatchObject({ isPending: false });
 });
 

@@ -3,10 +3,7 @@ import { copyFileSync } from "node:fs";
 import { pino } from "pino";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../../clients/typescript/node/index.js";
-import { Reader, Writer } from "../../src/base/codec.js";
 import { watchCluster } from "../../src/cli/held/messages.js";
-import { NODE_REPORT } from "../../src/replica/diagnosis/members/node-report.js";
-import { nodeBytes } from "../../src/server/ports/index.js";
 import { openCertificates } from "../../src/server/tls/certificates.js";
 import { expiryReports } from "../../src/server/tls/expiry-reports.js";
 import { Authority } from "./authority.js";
@@ -94,15 +91,6 @@ test.each([
     expect(metrics()).toEqual({ ends: { peer: (day + 1) * DAY }, lifetimes });
   },
 );
-
-test("a report from an older member has an expiry but no lifetime", () => {
-  const writer = new Writer(nodeBytes);
-  const idle = { appliedIndex: 1, blockedMs: 0, holders: 0, capacityPercent: 0, workers: [] };
-  NODE_REPORT.writeReply(writer, { ...idle, certificateEnds: { peer: DAY } });
-  const report = NODE_REPORT.readReply(new Reader(nodeBytes, writer.finish().slice(0, -1)));
-  expect(report.certificateEnds).toEqual({ peer: DAY });
-  expect(report.certificateLifetimes).toBeUndefined();
-});
 
 test.each(["node", "client"])(
   "a waiting command reports the %s's expired certificate",

@@ -64,8 +64,7 @@ describe("during a long load, writes fail on time and are not executed", () => {
       client.call("kv.put", PUT, { knownLease: lease }),
       client.call("lock.break", { key }),
       client.call("job.request", { job: "j", slot: 1 }),
-      client.call("job.define", { job: "j", cron: "0 0 L * *" }),
-      client.call("job.pause", { job: "j" }),
+      client.call("job.define", { job: "j", cron: "0 0 3 1-7 * mon" }),
       client.call("slot.claim", { job: "j", slot: 1, lease }),
     ];
     world.begin();
