@@ -4,7 +4,7 @@
  *
  * That entry needs a cause, which is either the first leader of a new cluster or an attempt to
  * finalize that has not failed. Every member must have run this release since the cause began.
- * A leader of this release moves an older log to the base format, and the previous release does not.
+ * Only a leader of this release moves an older log to the base format, and it always does.
  */
 import type { LogMember } from "../../src/log/port/index.js";
 import { nodeBytes } from "../../src/server/ports/index.js";

@@ -10,7 +10,7 @@ import { recordsInMemory } from "../../../src/replica/index.js";
 import { PeerRpc } from "../../../src/replica/kernel/rpc/peer-rpc.js";
 import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
 import { nodeBytes } from "../../../src/server/ports/index.js";
-import { BASE_ENTRY_FORMAT } from "../../../src/state/index.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../src/state/index.js";
 import { VirtualEventLoop } from "../../../src/testing/virtual-loop.js";
 
 const POISON = "7.1.5f3a9c01";
@@ -386,9 +386,34 @@ describe("a member whose state has an old entry format", () => {
     expect(leadWith({}, frozen)).toEqual(["applied", LAST_INDEX]);
   });
 
-  it("does not count a lost reply as a confirmation", () => {
-    const lost = { losesFormat: true };
-    expect(leadWith(lost, lost)).toEqual([`waits after ${POISON_INDEX - 1}`, POISON_INDEX - 1]);
+  it("does not count a lost reply as a confirmation, and asks again", () => {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2] = s.all;
+    for (const member of s.all) Object.assign(member, { losesFormat: true }).start(ABSENT);
+    expect(s.run(n1, [n1])).toEqual([`waits after ${POISON_INDEX - 1}`]);
+    n2.losesFormat = false;
+    s.loop.advance(1_000);
+    expect(n1.outcome).toBe("applied");
+  });
+
+  it("stays with an upgraded leader, which may count on it, but exits under an earlier one", () => {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2, n3] = s.all;
+    for (const member of [n1, n2]) member.start(ABSENT);
+    Object.assign(n1, { newestFormat: ENTRY_FORMAT, formatDelayMs: 100 });
+    Object.assign(n3, OLD, { isUp: true });
+    s.run(n1);
+    expect([n1.outcome, n2.failure]).toEqual(["MEMBER_TOO_OLD", null]);
+    expect(s.run(n3, [n2])).toEqual(["MEMBER_TOO_OLD"]);
+  });
+
+  it("still exits under its second leader if it has never agreed with the first", () => {
+    const s = new Members(BASE_ENTRY_FORMAT - 1);
+    const [n1, n2, n3] = s.all;
+    n1.start(ABSENT);
+    s.run(n2);
+    Object.assign(n3, OLD, { isUp: true });
+    expect(s.run(n3, [n1])).toEqual(["MEMBER_TOO_OLD"]);
   });
 
   it("leads as the only voter while its standbys are down", () => {

@@ -56,7 +56,7 @@ export function stateDiffers(id: string, verdict: Verdict, isInSnapshot: boolean
     isSkipped && !isInSnapshot
       ? `start this member with --skip-command=${id} added to its flags`
       : `replace this member ${REPLACE}`;
-  // A leader serves only after a majority has confirmed its history, so its report alone is certain.
+  // The report of a serving leader is certain, because a majority has confirmed its history.
   const message = `${what}. Leave the other members running, and ${remedy}`;
   return { code: "STATE_DIFFERS", message };
 }

@@ -3,7 +3,7 @@
  * exit before it writes the base format, because their release could not open its data afterwards.
  */
 import type { NodeId } from "../../../base/ids.js";
-import { BASE_ENTRY_FORMAT } from "../../../state/index.js";
+import { BASE_ENTRY_FORMAT, ENTRY_FORMAT } from "../../../state/index.js";
 import { READS_FORMAT } from "../../kernel/proposals/entry-format.js";
 import type { PeerRpc } from "../../kernel/rpc/peer-rpc.js";
 import { type Member, nameOf } from "./survey.js";
@@ -17,30 +17,37 @@ export class ReleaseCheck {
   readonly #untilMs: number;
   /** The members whose reply is outstanding. */
   readonly #awaited = new Set<NodeId>();
-  /** The members that are new enough. */
-  readonly #passed = new Set<NodeId>();
-  /** The members that were too old. They are asked again, because they may be upgraded. */
-  readonly #reported = new Set<NodeId>();
+  /** The latest reply of each member. An old member is asked again, because it may be upgraded. */
+  readonly #replies = new Map<NodeId, { readonly name: string; readonly format: number }>();
 
   constructor(rpc: Pick<PeerRpc, "call">, nowMs: number) {
     this.#rpc = rpc;
     this.#untilMs = nowMs + RELEASE_WAIT_MS;
   }
 
-  /** Calls `replied` for each reply, with the member's name when it first proves to be too old. */
-  ask(members: readonly Member[], replied: (tooOld: string | null) => void): void {
+  /** The name of a member that is too old, or null if no such member has replied. */
+  get tooOld(): string | null {
+    const old = [...this.#replies.values()].find(({ format }) => format < BASE_ENTRY_FORMAT);
+    return old?.name ?? null;
+  }
+
+  /** Calls `replied` for each reply, even if the reply was lost. */
+  ask(members: readonly Member[], replied: () => void): void {
     for (const member of members) {
       const { id } = member;
-      if (this.#awaited.has(id) || this.#passed.has(id)) continue;
+      if (this.#awaited.has(id) || this.#hasPassed(id)) continue;
       this.#awaited.add(id);
       this.#rpc.call(id, READS_FORMAT, "newest", format => {
         this.#awaited.delete(id);
-        if (format !== null && format >= BASE_ENTRY_FORMAT) this.#passed.add(id);
-        const isNews = format !== null && format < BASE_ENTRY_FORMAT && !this.#reported.has(id);
-        if (isNews) this.#reported.add(id);
-        replied(isNews ? nameOf(member) : null);
+        if (format !== null) this.#replies.set(id, { name: nameOf(member), format });
+        replied();
       });
     }
+  }
+
+  /** Whether the member has reported a release before this one. */
+  isEarlier(id: NodeId): boolean {
+    return (this.#replies.get(id)?.format ?? ENTRY_FORMAT) < ENTRY_FORMAT;
   }
 
   /**
@@ -50,6 +57,10 @@ export class ReleaseCheck {
   allowsLeading(others: readonly Member[], nowMs: number): boolean {
     if (this.#awaited.size > 0 && nowMs < this.#untilMs) return false;
     const voters = others.filter(({ role }) => role === "voter");
-    return 2 * voters.filter(({ id }) => this.#passed.has(id)).length >= voters.length;
+    return 2 * voters.filter(({ id }) => this.#hasPassed(id)).length >= voters.length;
+  }
+
+  #hasPassed(id: NodeId): boolean {
+    return (this.#replies.get(id)?.format ?? 0) >= BASE_ENTRY_FORMAT;
   }
 }

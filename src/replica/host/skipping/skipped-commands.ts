@@ -69,8 +69,9 @@ export class SkippedCommands {
   #leadership: Leadership | null = null;
   /** Null if the log had reached the base format when the leadership began. */
   #releases: ReleaseCheck | null = null;
-  /** True until the end of the first leadership under which this member has agreed. */
+  /** True until a leadership has ended under which this member agreed and met no old member. */
   #isNewcomer = true;
+  #hasWarnedOfRelease = false;
   #agrees = false;
   #isWaiting = false;
   #cancelRetry: Cancel = () => {};
@@ -128,7 +129,8 @@ export class SkippedCommands {
     const now = log.leadership();
     if (now.term === this.#leadership?.term && now.leader === this.#leadership.leader) return;
     this.#leadership = now;
-    if (this.#agrees) this.#isNewcomer = false;
+    if (this.#agrees && this.#releases?.tooOld == null) this.#isNewcomer = false;
+    this.#hasWarnedOfRelease = false;
     this.#agrees = false;
     this.#survey.reset();
     this.#releases = this.#isLogOld() ? new ReleaseCheck(rpc, clock.monotonicMs()) : null;
@@ -236,22 +238,26 @@ export class SkippedCommands {
     const isUrgent = this.#isWaiting || this.#onTrusted !== null;
     this.#cancelRetry = clock.after(isUrgent ? URGENT_RETRY_MS : RETRY_MS, () => this.#ask());
     this.#survey.ask();
-    this.#releases?.ask(this.#survey.others(), tooOld => {
-      if (tooOld !== null && this.#phase !== "stopped") this.#metTooOld(tooOld);
+    this.#releases?.ask(this.#survey.others(), () => {
+      this.#checkReleases();
       this.#evaluate();
     });
     this.#evaluate();
   }
 
   /**
-   * Only a newcomer exits, because the cluster has just run without it. All other upgraded members
-   * find an old member at the same change of leader, and would take the quorum with them. Once the
-   * log has the base format, or is about to get it, the old member exits instead.
+   * Only a newcomer exits beside an old member. The other upgraded members would all exit at the
+   * same change of leader, and take the quorum with them.
    */
-  #metTooOld(name: string): void {
-    const isTooLate = !this.#isLogOld() || (this.#agrees && this.#isLeader());
-    if (this.#isNewcomer && !isTooLate) this.#exit(null, memberTooOld(name));
-    else this.#ports.warn(memberWillExit(name));
+  #checkReleases(): void {
+    const [releases, leader] = [this.#releases, this.#leadership?.leader];
+    if (this.#phase === "stopped" || releases?.tooOld == null || leader == null) return;
+    // An upgraded leader may count on this member, and the old member exits at its first entry.
+    const keepsFormat = this.#isLeader() ? !this.#agrees : releases.isEarlier(leader);
+    if (this.#isNewcomer && keepsFormat && this.#isLogOld())
+      this.#exit(null, memberTooOld(releases.tooOld));
+    else if (!this.#hasWarnedOfRelease) this.#ports.warn(memberWillExit(releases.tooOld));
+    this.#hasWarnedOfRelease = true;
   }
 
   #isLogOld(): boolean {
