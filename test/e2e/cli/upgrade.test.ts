@@ -21,7 +21,7 @@ test("the step is pending through a takeover, until it is confirmed in a termina
   }
   async function answer(text: string) {
     const terminal = new Terminal(typed("upgrade", "finalize"), node.url);
-    await terminal.shows(/(take turns.*\[y\/N\])/s);
+    await terminal.shows(/(waits for its dead item.*\[y\/N\])/s);
     terminal.type(text);
     return terminal.ended();
   }
@@ -34,7 +34,7 @@ test("the step is pending through a takeover, until it is confirmed in a termina
   });
   expect(await answer("\n")).toBe(1);
   const { out } = await holdfast("upgrade", "status");
-  expect(out).toMatch(/log format 8, and can\s+return to\s+release 0\.7\.0 or later/);
+  expect(out).toMatch(/log format 12, and can\s+return to\s+release 0\.12\.0 or later/);
   expect(out).toContain("holdfast upgrade finalize");
 
   expect(await answer("y\n")).toBe(0);
