@@ -31,7 +31,7 @@ import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
 import { JsonFrames } from "./json-frames.js";
 import { type ClientActivity, Liveness } from "./liveness.js";
 import { looksUrgent } from "./messages.js";
-import { DecodeError, encodeFrame } from "./msgpack.js";
+import { DecodeError, encodeMsgpack } from "./msgpack.js";
 import { CLOSE, FrameSession, type SessionContext, type SessionSink } from "./session.js";
 import { allowsStandby, IS_STANDBY } from "./standby-rule.js";
 
@@ -226,7 +226,7 @@ export class WebSocketEndpoint {
             },
           })
         : null;
-    const sink = sinkOf(socket, stream, json, logger, sent);
+    const sink = sinkOf(socket, json, logger, sent);
     const session: FrameSession = new FrameSession(this.#sessions[spelling], { ...sink, source });
     const client = this.#liveness.add(socket);
     this.#live.add(session);
@@ -313,16 +313,13 @@ function pass(session: FrameSession, decode: () => unknown): void {
 
 function sinkOf(
   socket: WebSocket,
-  stream: Duplex,
   json: JsonFrames | null,
   logger: ApiContext["logger"],
   sent: () => void,
 ): SessionSink {
   const send = (messages: readonly ServerMessage[], bytes: number): void => {
     if (json !== null) json.send(messages, bytes);
-    // Write the whole frame directly to the stream, because `ws` would use separate writes for the
-    // header and the payload.
-    else if (socket.readyState === socket.OPEN) stream.write(encodeFrame(messages), sent);
+    else if (socket.readyState === socket.OPEN) socket.send(encodeMsgpack(messages), sent);
   };
   return {
     send: (messages, bytes) => {

@@ -3,7 +3,7 @@
  * decoded. Integers are always encoded as integers, and an int64 is decoded as a number.
  */
 import { msgpackProblem, unpackMarked } from "holdfast-protocol";
-import { Packr, RESERVE_START_SPACE } from "msgpackr/pack";
+import { Packr } from "msgpackr/pack";
 import { withValuesAsBytes } from "./long-values.js";
 
 /** An invalid frame. The connection is closed. */
@@ -51,20 +51,3 @@ function unpack(frame: Uint8Array): unknown {
  * memory with other results.
  */
 export const encodeMsgpack = (value: unknown): Uint8Array => packr.pack(value);
-
-const FINAL_BINARY = 0x82;
-/** The maximum header size of a server frame: two fixed bytes plus eight bytes for the length. */
-const HEADER_BYTES = 10;
-
-/** Encodes `value` as a complete server-to-client WebSocket frame (RFC 6455). */
-export function encodeFrame(value: unknown): Uint8Array {
-  const bytes = packr.pack(value, RESERVE_START_SPACE | HEADER_BYTES);
-  const length = bytes.length - HEADER_BYTES;
-  const lengthBytes = length < 126 ? 0 : length < 0x1_0000 ? 2 : 8;
-  const frame = bytes.subarray(HEADER_BYTES - 2 - lengthBytes);
-  frame[0] = FINAL_BINARY;
-  frame[1] = lengthBytes === 0 ? length : lengthBytes === 2 ? 126 : 127;
-  if (lengthBytes === 2) frame.writeUInt16BE(length, 2);
-  else if (lengthBytes === 8) frame.writeBigUInt64BE(BigInt(length), 2);
-  return frame;
-}
