@@ -7,9 +7,11 @@
  *     listen-client-urls: [http://10.0.0.1:2379, http://127.0.0.1:2379]
  */
 import * as fs from "node:fs";
+import { resolve } from "node:path";
 import { fileBytes, fileText } from "holdfast-protocol";
 import { isMap, LineCounter, type Node, type Pair, parseDocument, type YAMLMap } from "yaml";
 import { nearest } from "../api/calls/similar.js";
+import { IDENTITY_NAME } from "../storage/names.js";
 import { ConfigurationError, unreadable } from "./configuration-error.js";
 import { isEtcdOnly } from "./etcd-flags.js";
 import { FLAG_NAMES, type Flags, fieldOf, isSwitch } from "./flags.js";
@@ -86,7 +88,9 @@ export function flagsFromFile(file: string): Flags {
       continue;
     }
     const earlier = flags[fieldOf(name)];
-    const problem = NAMES.includes(name) ? problemWith(name, text, earlier) : unknown(name);
+    const problem = NAMES.includes(name)
+      ? (problemWith(name, text, earlier) ?? problemWithNull(name, yaml.nullWordOf(value)))
+      : unknown(name);
     if (text === null || problem !== null) {
       const { line } = lines.linePos((key as Node).range?.[0] ?? 0);
       problems.push(`${file}, line ${line}: ${problem}`);
@@ -114,6 +118,16 @@ function problemWith(name: string, text: string | null, earlier?: string): strin
   return /^~(\/|$)/.test(text)
     ? `${name} must be a full path, because only a shell expands ~`
     : null;
+}
+
+/** Earlier releases read `data-dir: null` as a directory name, so a member's data may be there. */
+function problemWithNull(name: string, word: string | null): string | null {
+  if (name !== "data-dir" || word === null || !fs.existsSync(resolve(word, IDENTITY_NAME)))
+    return null;
+  return (
+    `data-dir: ${word} selects the default directory, but ./${word} contains a member's data; ` +
+    `write data-dir: ./${word} to keep that member`
+  );
 }
 
 /** The YAML parser needs many times the size of its input in memory. */

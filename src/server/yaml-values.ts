@@ -23,6 +23,12 @@ export class YamlValues {
     return isAlias(node) ? (node.resolve(this.#document) ?? node) : node;
   }
 
+  /** Returns the word that makes `node` null, such as `~`, or null if `node` is something else. */
+  nullWordOf(node: unknown): string | null {
+    const word = this.#wordOf(node);
+    return NULL.test(word) ? word : null;
+  }
+
   /** Returns "true" or "false" for a word such as `yes` or `off`, and null for anything else. */
   booleanOf(node: unknown): string | null {
     const word = this.#wordOf(node);
@@ -61,7 +67,7 @@ export class YamlValues {
   }
 
   #scalarOf(value: unknown): string | null {
-    if (value === null || NULL.test(this.#wordOf(value))) return "";
+    if (value === null || this.nullWordOf(value) !== null) return "";
     return isScalar(value) ? String(value.value ?? "") : null;
   }
 

@@ -1,5 +1,5 @@
 /** `--config-file`: every flag by its name; what is wrong is named with its line. */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
@@ -8,6 +8,7 @@ import { checkConfig } from "../../src/server/offline/check-config.js";
 import { settingsOf } from "../../src/server/settings.js";
 import { flagsFromFile } from "../../src/server/settings-file.js";
 import { readSources } from "../../src/server/sources.js";
+import { IDENTITY_NAME } from "../../src/storage/names.js";
 
 const directory = mkdtempSync(join(tmpdir(), "holdfast-settings-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
@@ -55,6 +56,14 @@ client-transport-security: { cert-file: Null, allowed-hostname: null }
     initialClusterToken: "null",
     ofEtcd: { "client-cert-allowed-hostname": "" },
   });
+});
+
+test("a member whose data is in a directory called null does not start with an empty directory", () => {
+  const cwd = vi.spyOn(process, "cwd").mockReturnValue(directory);
+  onTestFinished(() => cwd.mockRestore());
+  mkdirSync(join(directory, "null"));
+  writeFileSync(join(directory, "null", IDENTITY_NAME), "");
+  expect(() => flagsFromFile(fileOf("data-dir: null\n"))).toThrow("write data-dir: ./null");
 });
 
 test("yes and no are booleans only for settings that take a boolean", () => {
