@@ -24,6 +24,7 @@ import { ASCII_OUTPUT } from "./bundle-ascii.js";
 import { deferredBuiltins } from "./bundle-lazy.js";
 import { MANUAL_SOURCES, makeManual, manualSources } from "./bundle-manual.js";
 import { makePage } from "./bundle-page.js";
+import { ordinaryProperties } from "./bundle-private-names.js";
 import { STUBBED } from "./bundle-stubs.js";
 import { declare } from "./declarations.js";
 
@@ -231,7 +232,8 @@ function linkCommand() {
 /** Builds the programs as CommonJS, which Node loads faster. Loading dominates a short command. */
 async function makePrograms() {
   const watchdog = await bundle(WATCHDOG, "dist/cjs", { format: "cjs" });
-  const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs", plugins: [deferredBuiltins] });
+  const plugins = [deferredBuiltins, ordinaryProperties];
+  const names = await bundle(PROGRAMS, "dist/cjs", { format: "cjs", plugins });
   keepOnly("dist/cjs", [...watchdog, ...names, "types", "ui", "docs"]);
   writeKind("dist/cjs");
   chmodSync(join(ROOT, COMMAND), 0o755);
