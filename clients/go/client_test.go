@@ -54,7 +54,7 @@ func FuzzByteStringsSurviveEncoding(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		var got wireRecord
 		encoded := must(appendFields(nil, fields{"key": text, "value": []byte(text), "none": nil}))
-		check(json.Unmarshal(encoded, &got))
+		check(unmarshalWire(encoded, &got))
 		if r := got.record(); r.Key != text || string(r.Value) != text || !utf8.Valid(encoded) {
 			t.Errorf("%q was encoded as %s", text, encoded)
 		}

@@ -165,7 +165,7 @@ func (cn *conn) read(ctx context.Context) ([]message, int, error) {
 		cn.buf = buf
 	}
 	var messages []message
-	if err := json.Unmarshal(buf, &messages); err != nil {
+	if err := unmarshalWire(buf, &messages); err != nil {
 		return nil, 0, fmt.Errorf("the node sent a malformed frame: %w", err)
 	}
 	return messages, len(buf), nil

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	fastjson "github.com/goccy/go-json"
 )
 
 // This file implements the JSON subprotocol of docs/reference/websocket.md.
@@ -100,9 +102,24 @@ func (w wireValue) value() []byte {
 	return w.ValueBase64
 }
 
+// unmarshalWire decodes frames and listings, on which encoding/json would spend most of a call's
+// time. It is not used for a caller's types, for which the rules of encoding/json are documented.
+func unmarshalWire(data []byte, into any) error { return fastjson.Unmarshal(data, into) }
+
+// A wireRange is the result of kv.range.
+type wireRange struct {
+	Records  []wireRecord
+	More     bool
+	Revision int64
+}
+
 // decode parses the result of a request.
 func decode(op string, result json.RawMessage, into any) *Error {
-	if err := json.Unmarshal(result, into); err != nil {
+	unmarshal := json.Unmarshal
+	if _, isListing := into.(*wireRange); isListing {
+		unmarshal = unmarshalWire
+	}
+	if err := unmarshal(result, into); err != nil {
 		return &Error{
 			Op: op, Code: "INTERNAL", OutcomeUnknown: traitsOf(op)&read == 0, cause: err,
 			Message: "the request succeeded, but its result cannot be decoded: " + err.Error(),

@@ -11,6 +11,7 @@ require (
 
 require (
 	github.com/coder/websocket v1.8.15 // indirect
+	github.com/goccy/go-json v0.12.0 // indirect
 	github.com/robfig/cron/v3 v3.0.1 // indirect
 )
 
