@@ -29,7 +29,9 @@ function valueJson({ type, resolvedType }: protobuf.Field, value: unknown): unkn
   if (resolvedType !== null) return resolvedType.valuesById[value as number] ?? value;
   switch (type) {
     case "bytes":
-      return (Buffer.isBuffer(value) ? value : Buffer.from(value as Uint8Array)).toString("base64");
+      return typeof value === "string"
+        ? Buffer.from(value, "latin1").toString("base64")
+        : Buffer.from(value as Uint8Array).toString("base64");
     case "int64":
     case "uint64":
       return digitsOf(value as Int64 | number, type === "int64");

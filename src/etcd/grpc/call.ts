@@ -6,7 +6,7 @@ import { encodeHeaders, type ResponseHeaders } from "../../transport/http2/hpack
 import type { Pings } from "../../transport/http2/pings.js";
 import type { Http2Client } from "../../transport/http2/server.js";
 import type { Http2Stream } from "../../transport/http2/stream.js";
-import { frame } from "./frames.js";
+import { PREFIX_BYTES, writePrefix } from "./frames.js";
 import {
   ENCODED_PARTS,
   type ResponseType,
@@ -99,6 +99,7 @@ export class Http2Call implements RpcStream<unknown> {
   /** Sends the response of a unary call and finishes the call. */
   answer(response: unknown): void {
     if (this.#isOver) return;
+    this.#stream.ownsChunks = true;
     this.#write(response);
     this.#stream.end(ENCODED_SUCCESS);
     this.#over();
@@ -110,9 +111,11 @@ export class Http2Call implements RpcStream<unknown> {
   }
 
   #write(response: unknown): boolean {
-    const body = frame(this.#responses.encode(response));
+    const body = this.#responses.encode(response, PREFIX_BYTES);
     const parts = (response as WithParts)[ENCODED_PARTS] ?? NO_PARTS;
-    for (const { length } of parts) body.writeUInt32BE(body.readUInt32BE(1) + length, 1);
+    let length = body.length - PREFIX_BYTES;
+    for (const part of parts) length += part.length;
+    writePrefix(body, length);
     if (!this.#hasBegun) this.#stream.respond(ENCODED_HEADERS);
     this.#hasBegun = true;
     let hasRoom = this.#stream.write(body);

@@ -7,14 +7,19 @@ import { PIECE_BYTES } from "../../transport/memory/account.js";
 import { compact } from "../../transport/memory/compact.js";
 import { RpcError, STATUS } from "./status.js";
 
-const PREFIX_BYTES = 5;
+export const PREFIX_BYTES = 5;
 const EMPTY = Buffer.alloc(0);
 
-/** Adds the prefix for an uncompressed message. */
+/** Writes the prefix for an uncompressed message of `length` bytes. */
+export function writePrefix(into: Buffer, length: number): void {
+  into[0] = 0;
+  into.writeUInt32BE(length, 1);
+}
+
+/** Returns a copy of the message with its prefix. */
 export function frame(message: Uint8Array): Buffer {
   const framed = Buffer.allocUnsafe(PREFIX_BYTES + message.length);
-  framed[0] = 0;
-  framed.writeUInt32BE(message.length, 1);
+  writePrefix(framed, message.length);
   framed.set(message, PREFIX_BYTES);
   return framed;
 }

@@ -14,14 +14,16 @@ export interface RequestType<Message> {
 
 /** Encodes response messages of one type. */
 export interface ResponseType<Message> {
-  encode(message: Message): Uint8Array;
+  /** The result begins with `headroom` bytes that the caller must overwrite. */
+  encode(message: Message, headroom?: number): Buffer;
   toJson(message: Message): object;
 }
 
 /**
  * The property of a response that holds bytes that were encoded in advance. Over gRPC, they follow
  * the response's other fields, because protobuf merges concatenated messages. The JSON gateway
- * accepts parts only in a unary response, where the only part is the whole body.
+ * accepts parts only in a unary response, where the only part is the whole body. The parts of a
+ * unary response are freed once they have been sent, so they must not be shared.
  */
 export const ENCODED_PARTS = Symbol("encoded parts");
 

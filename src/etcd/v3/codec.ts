@@ -16,6 +16,7 @@ import {
   type MessageName,
   type Reply,
 } from "./messages.js";
+import { encodeProtobuf } from "./protobuf-writer.js";
 
 const { Root } = protobuf;
 
@@ -107,8 +108,8 @@ export class MessageType<Name extends MessageName>
     return this.#type.decode(isLimited ? limitedReader(bytes) : bytes) as unknown as Message<Name>;
   }
 
-  encode(message: Reply<Name>): Uint8Array {
-    return this.#type.encode(message as object).finish();
+  encode(message: Reply<Name>, headroom = 0): Buffer {
+    return encodeProtobuf(this.#type, message, headroom);
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Message, Reply } from "./messages.js";
 import { leaderOf, Observer } from "./observer.js";
 import { enter, withoutCode, write } from "./queue.js";
 import { streaming, unary, waiting } from "./service.js";
-import { byteString, bytesOf, hexOf, int64, keyValueOf, revisionOf } from "./values.js";
+import { byteString, hexOf, int64, keyValueOf, revisionOf } from "./values.js";
 
 function placeOf(leader: Message<"LeaderKey"> | null) {
   if (leader === null) throw new RpcError(STATUS.unknown, '"leader" field must be provided');
@@ -28,7 +28,7 @@ async function campaign(
   try {
     const grant = await enter(backend, call, name, lease, byteString(value));
     const { key, revision, now } = grant;
-    const leader = { name, key: bytesOf(key), rev: revision, lease: int64(grant.lease) };
+    const leader = { name, key, rev: revision, lease: int64(grant.lease) };
     return { header: backend.header(now), leader };
   } catch (error) {
     throw withoutCode(error);

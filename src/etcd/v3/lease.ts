@@ -13,7 +13,7 @@ import { ERRORS, endOfStream, holdfastError } from "./errors.js";
 import { Lists } from "./long-lists.js";
 import type { Int64, Message, Reply } from "./messages.js";
 import { streaming, unary } from "./service.js";
-import { bytesOf, hexOf, int64, numberOf } from "./values.js";
+import { hexOf, int64, numberOf } from "./values.js";
 
 /**
  * The minimum TTL in seconds. Clients check only every 500 ms whether a lease needs renewing, so a
@@ -141,7 +141,7 @@ async function timeToLive(
       ID: id,
       TTL: secondsLeft(remainingMs),
       grantedTTL: Math.ceil(ttlMs / 1000),
-      ...(withKeys && keys.length > 0 ? { keys: keys.map(bytesOf) } : {}),
+      ...(withKeys && keys.length > 0 ? { keys } : {}),
     };
   } catch (error) {
     if (isNotFound(error)) return gone;

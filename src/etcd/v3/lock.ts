@@ -5,7 +5,7 @@ import type { Backend } from "./backend.js";
 import { type Deletion, leave, leaveUnread } from "./leave.js";
 import { enter, withoutCode } from "./queue.js";
 import { unary, waiting } from "./service.js";
-import { byteString, bytesOf } from "./values.js";
+import { byteString } from "./values.js";
 
 async function unlock(backend: Backend, call: RpcCall, key: string): Promise<Deletion> {
   try {
@@ -25,7 +25,7 @@ export const lockService = (backend: Backend): ReadonlyMap<string, Method> =>
       waiting("LockRequest", "LockResponse", async ({ name, lease }, call) => {
         try {
           const { key, now } = await enter(backend, call, name, lease, "");
-          return { header: backend.header(now), key: bytesOf(key) };
+          return { header: backend.header(now), key };
         } catch (error) {
           throw withoutCode(error);
         }

@@ -273,9 +273,11 @@ type Encodable<Type> = Type extends `.${infer Name extends MessageName}`
   ? Reply<Name>
   : Type extends "int64" | "uint64"
     ? Int64 | number
-    : Decoded<Type>;
+    : Type extends "bytes"
+      ? Uint8Array | string
+      : Decoded<Type>;
 
-/** A message to send. All fields are optional. */
+/** A message to send. All fields are optional, and bytes may be given as a byte string. */
 export type Reply<Name extends MessageName> = {
   readonly [F in keyof (typeof MESSAGES)[Name]]?:
     | ((typeof MESSAGES)[Name][F] extends readonly [number, infer Type, "many"]

@@ -61,12 +61,12 @@ interface KeyRecord {
 export function keyValueOf(record: KeyRecord): Reply<"KeyValue"> {
   const { key, value, createRevision, modRevision, version, lease } = record;
   const shown: Mutable<Reply<"KeyValue">> = {
-    key: bytesOf(key),
+    key,
     create_revision: createRevision,
     mod_revision: modRevision,
     version,
   };
-  if (value !== undefined && value !== "") shown.value = bytesOf(value);
+  if (value !== undefined && value !== "") shown.value = value;
   if (lease !== undefined) shown.lease = int64(lease);
   return shown;
 }

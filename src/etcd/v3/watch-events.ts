@@ -6,7 +6,7 @@ import type { WatchedChange } from "holdfast-protocol";
 import { ENCODED_PARTS, type RpcCall, type WithParts } from "../grpc/method.js";
 import type { Backend } from "./backend.js";
 import type { Reply } from "./messages.js";
-import { bytesOf, keyValueOf } from "./values.js";
+import { keyValueOf } from "./values.js";
 
 type Event = Reply<"Event">;
 type Response = Reply<"WatchResponse"> & WithParts;
@@ -61,6 +61,15 @@ export class EventResponses {
   }
 }
 
+/** Runs for every watch. Spreading an object that has a symbol as a key would be slow. */
+export function withWatchId(response: Response, id: number): Response {
+  if (id === 0) return response;
+  const parts = response[ENCODED_PARTS];
+  return parts === undefined
+    ? { watch_id: id, ...response }
+    : { watch_id: id, [ENCODED_PARTS]: parts };
+}
+
 const sizeOf = (record: Event["kv"]): number =>
   (record?.key?.length ?? 0) + (record?.value?.length ?? 0);
 
@@ -86,6 +95,6 @@ function eventOf(change: WatchedChange): Event {
   const event: Event =
     kind === "put"
       ? { kv: keyValueOf(change) }
-      : { type: 1, kv: { key: bytesOf(key), mod_revision: modRevision } };
+      : { type: 1, kv: { key, mod_revision: modRevision } };
   return prev === undefined ? event : { ...event, prev_kv: keyValueOf(prev) };
 }

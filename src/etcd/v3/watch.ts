@@ -17,7 +17,7 @@ import { endOfStream, errorOf } from "./errors.js";
 import type { Message, Reply } from "./messages.js";
 import { streaming } from "./service.js";
 import { byteString, bytesOf, numberOf, type Span, safeNumberOf, spanOf } from "./values.js";
-import { EventResponses } from "./watch-events.js";
+import { EventResponses, withWatchId } from "./watch-events.js";
 
 type Create = Message<"WatchCreateRequest">;
 
@@ -216,7 +216,7 @@ class WatchSession implements RequestReader<Message<"WatchRequest">> {
     const wanted =
       first.modRevision > after ? changes : changes.filter(one => one.modRevision > after);
     for (const response of this.#events.of(this.#stream, revision, wanted, takesFragments))
-      this.#write(id === 0 ? response : { watch_id: id, ...response });
+      this.#write(withWatchId(response, id));
   }
 
   #ended({ id: number, error }: EndEvent): void {

@@ -6,6 +6,7 @@
 import type { Duplex } from "node:stream";
 import { type EndOfTurn, STAGE } from "../../base/ports.js";
 import { type Account, PIECE_BYTES } from "../memory/account.js";
+import { releasableCopy, release } from "../memory/release.js";
 import {
   ConnectionError,
   DEFAULT_FRAME_BYTES,
@@ -41,7 +42,7 @@ const EMPTY_TABLE = Buffer.of(0x20);
 const frames = Buffer.allocUnsafeSlow(64 * 1024);
 let length = 0;
 
-/** The part of a socket that a connection needs. */
+/** The part of a socket that a connection needs. It must not use written bytes after the callback. */
 export type Carrier = Pick<
   Duplex,
   "on" | "write" | "cork" | "uncork" | "end" | "destroy" | "pause" | "resume"
@@ -239,10 +240,14 @@ export class Sender {
     let whole = 0;
     while (length < end) {
       const chunk = chunks[whole] as Buffer;
-      const copied = chunk.copy(frames, length, 0, end - length);
+      const from = stream.chunkOffset;
+      const copied = chunk.copy(frames, length, from, from + end - length);
       length += copied;
-      if (copied === chunk.length) whole += 1;
-      else chunks[whole] = chunk.subarray(copied);
+      stream.chunkOffset += copied;
+      if (stream.chunkOffset < chunk.length) break;
+      stream.chunkOffset = 0;
+      whole += 1;
+      if (stream.ownsChunks) release(chunk);
     }
     if (whole === chunks.length) chunks.length = 0;
     else chunks.splice(0, whole);
@@ -275,12 +280,13 @@ export class Sender {
   #write(): void {
     if (length === 0) return;
     const sent = length;
-    const bytes = Buffer.from(frames.subarray(0, sent));
+    const bytes = releasableCopy(frames, sent);
     length = 0;
     this.#unsentBytes += sent;
     const { socket, account } = this.#options;
     account.charge(sent + PIECE_BYTES);
     socket.write(bytes, () => {
+      release(bytes);
       account.charge(-sent - PIECE_BYTES);
       this.#unsentBytes -= sent;
       if (this.#ready.size > 0 || this.#blocked.size > 0) this.#schedule();

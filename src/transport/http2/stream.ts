@@ -83,7 +83,12 @@ export class Http2Stream {
   /** The encoded response headers, until they are sent. */
   head: Buffer | null = null;
   readonly chunks: Buffer[] = [];
+  /** The unsent bytes of the chunks. */
   chunkBytes = 0;
+  /** The bytes of the first chunk that have been sent. */
+  chunkOffset = 0;
+  /** Set by a writer that no longer uses its chunks, which are then freed as they are sent. */
+  ownsChunks = false;
   /** Set when the response is complete. An empty buffer means that there are no trailers. */
   trailers: Buffer | null = null;
   needsDrain = false;

@@ -12,9 +12,16 @@ type Transferable = ArrayBufferLike & { transfer?(length: number): ArrayBuffer }
 
 /**
  * Frees `bytes` unless it is only a part of its buffer. All views of it become empty. Never pass
- * an array that was given to a socket or a file, because the system may still be reading it.
+ * an array that a socket or a file has not finished writing, because the system may be reading it.
  */
 export function release(bytes: Uint8Array): void {
   if (bytes.length > MIN_BYTES && bytes.length === bytes.buffer.byteLength)
     (bytes.buffer as Transferable).transfer?.(0);
+}
+
+/** Copies the first `length` bytes. Unlike a part of Node's pool, a large copy can be released. */
+export function releasableCopy(bytes: Uint8Array, length: number): Buffer {
+  const copy = length > MIN_BYTES ? Buffer.allocUnsafeSlow(length) : Buffer.allocUnsafe(length);
+  copy.set(bytes.subarray(0, length));
+  return copy;
 }
