@@ -90,6 +90,20 @@ test("watches that receive the same batch share its encoding, and skip what prec
   expect(encodePart).toHaveBeenCalledTimes(2);
 });
 
+test("a large batch is not freed when its first watch has sent it", async () => {
+  for (let n = 0; n < 2; n++) {
+    create({});
+    await next();
+  }
+  const value = "\xff".repeat(100_000);
+  const changes = [put(NOW + 1, value)];
+  for (const call of node.coordinator.calls.slice(-2)) {
+    tell(call, NOW + 1, changes);
+    const { events } = await watch.next();
+    expect(byteString(events[0]?.kv?.value ?? Buffer.alloc(0)) === value).toBe(true);
+  }
+});
+
 test("a large batch pauses the watches of its stream until it has been sent", async () => {
   create({});
   await next();

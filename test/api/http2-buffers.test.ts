@@ -3,7 +3,7 @@
  */
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { API_LIMITS } from "../../src/api/limits.js";
 import { frame } from "../../src/etcd/grpc/frames.js";
 import { MessageType } from "../../src/etcd/v3/codec.js";
@@ -148,4 +148,14 @@ test("unread event streams are reset above twice the limit", async () => {
     await node.ask("GET", "/version");
   }
   await expect.poll(() => calls.filter(one => one.connection.closed !== null).length).toBe(3);
+});
+
+test("a large response is freed once it has been sent", async () => {
+  answerRanges(200_000);
+  const encode = vi.spyOn(MessageType.prototype, "encode");
+  onTestFinished(() => encode.mockRestore());
+  expect(await statusOf(sent("KV/Range", RANGE))).toBe("0");
+  // Node 20 cannot free a buffer.
+  const isFreed = encode.mock.results[0]?.value.length === 0;
+  expect(isFreed).toBe("transfer" in ArrayBuffer.prototype);
 });

@@ -188,3 +188,13 @@ test("a client that has disconnected ends its requests", async () => {
   client.socket.end();
   await expect.poll(() => [served.echo.open, served.echo.connections.size]).toEqual([0, 0]);
 });
+
+test.each([false, true])("a large write is freed only once it has left (read: %s)", isRead => {
+  const carrier = new MemoryCarrier(isRead);
+  carrier.receive(Buffer.concat([PREFACE, NO_SETTINGS, request(1, "/large")]));
+  carrier.run();
+  const at = carrier.sent.findIndex(bytes => bytes.length > 32_000);
+  // Node 20 cannot free a buffer.
+  const isFreed = isRead && "transfer" in ArrayBuffer.prototype;
+  expect(carrier.written[at]).toHaveLength(isFreed ? 0 : (carrier.sent[at]?.length ?? -1));
+});

@@ -5,6 +5,8 @@ import { Echo } from "./echo.js";
 
 export class MemoryCarrier {
   readonly sent: Buffer[] = [];
+  /** The connection's own buffers, of which `sent` contains copies. */
+  readonly written: Buffer[] = [];
   /** What runs at the end of an iteration, and what the socket calls when data has left. */
   readonly #tasks: (() => void)[] = [];
   readonly echo = new Echo(
@@ -13,7 +15,8 @@ export class MemoryCarrier {
   );
   readonly socket = Object.assign(new EventEmitter(), {
     write: (chunk: Buffer, done: () => void) => {
-      this.sent.push(chunk);
+      this.written.push(chunk);
+      this.sent.push(Buffer.from(chunk));
       if (this.#isRead) this.#tasks.push(done);
       return true;
     },

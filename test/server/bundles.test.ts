@@ -1,6 +1,6 @@
 /**
- * The bundles contain only ASCII, so that V8 stores their source with one byte per character, and
- * the command loads no large Node module that it does not use.
+ * The bundles contain only ASCII, so that V8 stores their source with one byte per character. The
+ * command loads no large Node module that it does not use, and the node has no private fields.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -9,6 +9,7 @@ import { runInNewContext } from "node:vm";
 import { build, type Rolldown } from "vite";
 import { expect, test } from "vitest";
 import { ASCII_OUTPUT } from "../../scripts/bundle-ascii.js";
+import { withoutPrivateNames } from "../../scripts/bundle-private-names.js";
 import { ROOT } from "../tidy/repository.js";
 
 const linesBeyondAscii = (code: string): string[] =>
@@ -75,4 +76,51 @@ test("a command loads neither TLS nor compression before it needs them", () => {
   );
   expect(lines).toContain("NativeModule http");
   expect(lines.filter(line => /^NativeModule (https|tls|zlib)$/.test(line))).toEqual([]);
+});
+
+const CLASSES = `
+  // "é😀" precedes the names, whose offsets must not be counted in bytes.
+  class Base {
+    static #made = 0;
+    #value = "base";
+    value = "public";
+    #name() { return "#value"; }
+    base(other) { return [++Base.#made, this.#value, this.#name(), other?.#value]; }
+    inner() {
+      const outer = this;
+      return new (class Inner extends Base {
+        #name = "inner";
+        both() { return [outer.#value, this.#name]; }
+      })().both();
+    }
+  }
+  class Derived extends Base {
+    #value = "derived";
+    get #name() { return this.#value; }
+    derived() { return this.#name; }
+  }
+  class Last extends Derived { #value = "last"; last() { return this.#value; } }
+  const last = new Last();
+  JSON.stringify([last.base(last), last.inner(), last.derived(), last.last(), last.value]);`;
+
+test("renamed private members stay apart from those of other classes", async () => {
+  const code = await withoutPrivateNames("classes.js", CLASSES);
+  expect(code.match(/#\w+/g)).toEqual(["#value"]);
+  expect(runInNewContext(code)).toBe(runInNewContext(CLASSES));
+});
+
+test.each([
+  ["class A { #a; static is(b) { return #a in b; } }", "use instanceof"],
+  ["(class extends Object { #a; })", "needs a name"],
+])("the build rejects %s", async (code, message) => {
+  await expect(withoutPrivateNames("a.js", code)).rejects.toThrow(message);
+});
+
+test("the node's classes have no private members in the bundles", () => {
+  const names = readdirSync(join(ROOT, "dist/cjs")).filter(name => name.endsWith(".cjs"));
+  const code = names.map(name => readFileSync(join(ROOT, "dist/cjs", name), "utf8")).join("");
+  expect([code.includes("this.$persistQueue"), code.includes("this.#persistQueue")]).toEqual([
+    true,
+    false,
+  ]);
 });

@@ -1,7 +1,7 @@
 /**
- * Encodes protobuf messages in one buffer that all messages reuse, and writes byte strings into that
- * buffer directly. The result is then the only allocation, which matters because a few megabytes of
- * new buffers can make V8 collect the whole heap.
+ * Encodes protobuf messages in one buffer that all messages reuse, and writes byte strings directly
+ * into that buffer. The result is then the only allocation, which matters because a few megabytes
+ * of new buffers can make V8 collect the whole heap.
  */
 import protobuf from "protobufjs/light.js";
 import { latin1Write } from "../../transport/internals/latin1.js";

@@ -1,7 +1,7 @@
 /**
  * Frees buffers without waiting for the garbage collector. V8 collects the whole heap whenever
- * buffers have grown by 64 MiB, even if they are all garbage. A short-lived copy of each value
- * therefore costs far more in collections than in copying.
+ * buffers have grown by 64 MiB, or much less on Node 24, even if they are all garbage. A
+ * short-lived copy of each value therefore costs far more in collections than in copying.
  */
 
 /** Freeing a smaller buffer costs more than it saves. */

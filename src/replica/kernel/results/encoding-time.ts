@@ -8,7 +8,6 @@ export function encodingMs(value: unknown): number {
   if (typeof value === "string") return VALUE_MS + value.length * BYTE_MS;
   if (typeof value !== "object" || value === null) return VALUE_MS;
   let ms = VALUE_MS;
-  if (Array.isArray(value)) for (const item of value) ms += encodingMs(item);
-  else for (const name in value) ms += encodingMs((value as Record<string, unknown>)[name]);
+  for (const item of Array.isArray(value) ? value : Object.values(value)) ms += encodingMs(item);
   return ms;
 }
