@@ -28,15 +28,12 @@ class ByteStringWriter extends protobuf.BufferWriter {
   }
 }
 
-let idle: ByteStringWriter | null = null;
+let writer = new ByteStringWriter();
 
 /** The result begins with `headroom` bytes that the caller must overwrite. */
 export function encodeProtobuf(type: protobuf.Type, message: object, headroom: number): Buffer {
-  // A writer that throws is not reused, because it may be inside a nested message.
-  const writer = idle ?? new ByteStringWriter();
-  idle = null;
   writer.pos = headroom;
   const { buf, pos } = type.encode(message, writer);
-  if (buf.length <= KEPT_BYTES) idle = writer;
+  if (buf.length > KEPT_BYTES) writer = new ByteStringWriter();
   return releasableCopy(buf, pos);
 }
