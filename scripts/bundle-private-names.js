@@ -8,7 +8,7 @@ import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const SOURCES = fileURLToPath(new URL("../src", import.meta.url));
-/** The modules on the path of a request. Their instances never reach a user's program. */
+/** The modules on the path of a request. The clients keep their private members. */
 const MODULES = /^(api|base|etcd|log|peer|raft|replica|server|state|storage|transport)[/\\]/;
 
 /**

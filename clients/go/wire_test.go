@@ -13,37 +13,55 @@ import (
 // input, which a connection reuses for its next frame.
 func agrees[T any](t *testing.T, data []byte) {
 	var want, got T
-	if json.Unmarshal(data, &want) != nil {
-		_ = unmarshalWire(data, &got) // Only a panic is a failure.
-		return
-	}
-	// A node sends neither repeated names nor invalid UTF-8, on which decoders may differ.
-	sent := must(json.Marshal(want))
-	want = *new(T)
-	check(json.Unmarshal(sent, &want))
-	buf := bytes.Clone(sent)
+	check(json.Unmarshal(data, &want))
+	buf := bytes.Clone(data)
 	err := unmarshalWire(buf, &got)
 	clear(buf)
-	if utf8.Valid(sent) && (err != nil || !reflect.DeepEqual(got, want)) {
-		t.Errorf("%s was decoded as %+v, %v", sent, got, err)
+	if err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%s was decoded as %+v, %v", data, got, err)
+	}
+}
+
+const (
+	sampleRecord  = `{"key":"é\u0000\"\\😀\ud83d\ude00","valueBase64":"/wA=","modRevision":9007199254740991}`
+	sampleListing = `{"records":[` + sampleRecord + `,{"keyBase64":"/w==","value":""}],"more":true}`
+)
+
+var sampleFrames = []string{
+	`[{"id":1,"ok":{"a":["]}\"",null]}},{"id":2,"ok":null}]`,
+	`[{"id":3,"error":{"code":"NOT_FOUND","details":{"key":"k","revision":5,"list":[{}]}}}]`,
+	`[{"welcome":{"clusterId":"c","leases":[{"lease":"a","remainingMs":0}],"paceMs":0.5}}]`,
+	`[{"event":"watch","changes":[` + sampleRecord + `,{"value":"","prev":` + sampleRecord + `}]}]`,
+	`[{"event":"lease.ended","lease":"a","reason":"expired","holders":[{}],"leader":{}}]`,
+}
+
+func TestFramesDecodeAsWithTheStandardLibrary(t *testing.T) {
+	for _, frame := range sampleFrames {
+		agrees[[]message](t, []byte(frame))
+	}
+	agrees[wireRange](t, []byte(sampleListing))
+}
+
+// agreesOnceNormalized first removes repeated names and invalid UTF-8, which no node sends and on
+// which decoders may differ. For the data itself, only a panic is a failure.
+func agreesOnceNormalized[T any](t *testing.T, data []byte) {
+	_ = unmarshalWire(data, new(T))
+	var value T
+	if json.Unmarshal(data, &value) != nil {
+		return
+	}
+	if normalized := must(json.Marshal(value)); utf8.Valid(normalized) {
+		agrees[T](t, normalized)
 	}
 }
 
 func FuzzFramesDecodeAsWithTheStandardLibrary(f *testing.F) {
-	record := `{"key":"é\u0000\"\\😀\ud83d\ude00","valueBase64":"/wA=","modRevision":9007199254740991}`
-	for _, seed := range []string{
-		`[{"id":1,"ok":{"a":["]}\"",null]}},{"id":2,"ok":null}]`,
-		`[{"id":3,"error":{"code":"NOT_FOUND","details":{"key":"k","revision":5,"list":[{}]}}}]`,
-		`[{"welcome":{"clusterId":"c","leases":[{"lease":"a","remainingMs":0}],"paceMs":0.5}}]`,
-		`[{"event":"watch","id":4,"changes":[` + record + `,{"value":"","prev":` + record + `}]}]`,
-		`[{"event":"lease.ended","lease":"a","reason":"expired","holders":[{}],"leader":{}}]`,
-		`{"records":[` + record + `,{"keyBase64":"/w==","value":""}],"more":true,"revision":7}`,
-	} {
+	for _, seed := range append(sampleFrames, sampleListing) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		agrees[[]message](t, data)
-		agrees[wireRange](t, data)
+		agreesOnceNormalized[[]message](t, data)
+		agreesOnceNormalized[wireRange](t, data)
 	})
 }
 

@@ -35,6 +35,22 @@ async function talk(path: string, protocols: string[] = []) {
   };
 }
 
+test("an event names its watch, and contains the exact bytes", async () => {
+  node.coordinator.scripts["watch.start"] = call => call.succeed({ revision: rev(12) });
+  const { frames, say } = await talk("/v3/watch");
+  say({ create_request: { key: "/w==", watch_id: 7 } });
+  await expect.poll(() => frames.length).toBe(1);
+  const { connection, context } = node.coordinator.lastCall;
+  const revisions = { createRevision: rev(13), modRevision: rev(13), version: 1 };
+  const changes = [{ kind: "put" as const, key: "\xff", value: "\xc3\xa9", ...revisions }];
+  connection.push({ event: "watch", id: context.id ?? 0, revision: rev(13), changes });
+  await expect.poll(() => frames.length).toBe(2);
+  expect(frames[1].result).toMatchObject({
+    watch_id: "7",
+    events: [{ kv: { key: "/w==", value: "w6k=" } }],
+  });
+});
+
 test.each(["/v3/watch", "/v3beta/watch", "/v3alpha/watch"])(
   "%s takes any number of watches, and cancels them",
   async path => {

@@ -134,6 +134,7 @@ export class StateMachine {
     this.#revisionBefore = state.revision;
     this.#isHalfApplied = true;
     const { leases, access, restore, skipped } = state;
+    // The bundles also enumerate private fields. The only such field is a cache.
     const empty = Object.entries(new MachineState(this.#bytes, state.limits));
     const tables = Object.fromEntries(empty.filter(([, value]) => typeof value === "object"));
     Object.assign(state, tables, { leases, access, restore, skipped });
