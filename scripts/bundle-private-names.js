@@ -1,6 +1,6 @@
 // Turns the private members of the node's classes into ordinary properties. Maglev, V8's mid-tier
 // compiler, compiles each store to a private field as a call of a generic routine. Code that runs
-// once per request stays in that tier for a long time, so a lone caller is 10 to 15 % faster
+// once per request stays in that tier for a long time, so a lone caller of etcd's API is faster
 // without such stores. The compiler has already enforced the privacy.
 //
 // The fields become enumerable, so the node must not serialize or log an instance of these classes.

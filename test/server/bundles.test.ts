@@ -103,7 +103,7 @@ const CLASSES = `
   const last = new Last();
   JSON.stringify([last.base(last), last.inner(), last.derived(), last.last(), last.value]);`;
 
-test("renamed private members stay apart from those of other classes", async () => {
+test("renamed private members do not collide across classes", async () => {
   const code = await withoutPrivateNames("classes.js", CLASSES);
   expect(code.match(/#\w+/g)).toEqual(["#value"]);
   expect(runInNewContext(code)).toBe(runInNewContext(CLASSES));
