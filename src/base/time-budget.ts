@@ -24,6 +24,8 @@ export const SHARES_MS = {
   sockets: 10,
   /** Applying committed entries. */
   entries: 5,
+  /** Replaces `entries` on a node that keeps falling behind. */
+  catchUp: 20,
   /**
    * One large command. An ordinary entry rarely takes as long, and therefore rarely needs slices.
    */

@@ -16,6 +16,12 @@ import type { SkippedCommands } from "../skipping/skipped-commands.js";
 import { stopped } from "../snapshots/restoring.js";
 import { Applier } from "./applier.js";
 
+/**
+ * Other members keep committing at their own pace, so a node with more client load would fall ever
+ * further behind. After this long with a backlog, applying therefore gets the share `catchUp`.
+ */
+const CATCH_UP_AFTER_MS = 250;
+
 interface EntryParts {
   readonly core: ReplicaCore;
   readonly batcher: EntryBatcher;
@@ -29,7 +35,11 @@ export class Entries {
   readonly #parts: EntryParts;
   readonly #timer: SliceTimer;
   readonly #applier: Applier;
-  readonly #budget: TimeBudget;
+  readonly #usualBudget: TimeBudget;
+  readonly #catchUpBudget: TimeBudget;
+  #budget: TimeBudget;
+  /** Since when applying has used up its budget in every iteration. */
+  #busySinceMs: number | null = null;
   /** The work done by the entries applied in this iteration. See `src/state/kernel/work.ts`. */
   #work = 0;
   applied = 0;
@@ -39,17 +49,30 @@ export class Entries {
     this.#parts = parts;
     this.#timer = new SliceTimer(core.time, core.limits);
     this.#applier = new Applier(core, leader, grants, this.#timer);
-    this.#budget = core.time.budget("entries");
+    this.#usualBudget = core.time.budget("entries");
+    this.#catchUpBudget = core.time.budget("catchUp");
+    this.#budget = this.#usualBudget;
   }
 
   /** Whether further entries must wait for the log's next pass. */
   get isBusy(): boolean {
-    return this.#work >= ENTRY_WORK || this.#budget.isSpent;
+    return (this.#budget === this.#usualBudget && this.#work >= ENTRY_WORK) || this.#budget.isSpent;
   }
 
   turnEnded(): void {
+    this.#budget = this.#isFallingBehind() ? this.#catchUpBudget : this.#usualBudget;
     this.#work = 0;
     this.#budget.renew();
+  }
+
+  #isFallingBehind(): boolean {
+    if (!this.isBusy) {
+      this.#busySinceMs = null;
+      return false;
+    }
+    const nowMs = this.#parts.core.time.nowMs();
+    this.#busySinceMs ??= nowMs;
+    return nowMs - this.#busySinceMs >= CATCH_UP_AFTER_MS;
   }
 
   committed(index: LogIndex, term: Term, payload: Uint8Array): void {
