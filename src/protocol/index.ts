@@ -15,7 +15,13 @@ export {
 export { COMMAND_FAMILIES } from "./command-families.js";
 export { formatDuration, monthsAdvice, parseDuration } from "./durations.js";
 export { enabledUnconfirmed, notEnabled } from "./enabling-errors.js";
-export { CLIENT_PORT, DEFAULT_ENDPOINTS, type Endpoint, parseEndpoint } from "./endpoints.js";
+export {
+  CLIENT_PORT,
+  DEFAULT_ENDPOINTS,
+  type Endpoint,
+  parseEndpoint,
+  pathProblem,
+} from "./endpoints.js";
 export {
   ERRORS,
   type ErrorCode,
@@ -32,6 +38,7 @@ export { LIMITS } from "./limits.js";
 export { applyMask } from "./mask.js";
 export { msgpackProblem } from "./msgpack.js";
 export { unpackMarked } from "./msgpack-marks.js";
+export { MAX_NAMESPACE_BYTES, NAMESPACE_PATH, namespaceProblem } from "./namespaces.js";
 export {
   OPERATION_TABLE,
   type OperationKind,

@@ -8,7 +8,7 @@ import { RequestError } from "../calls/failure.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
 import { addVary } from "./cross-origin.js";
-import { encodeBytes, endsInSlash, KEY_ROUTE, keyOf, queryOf } from "./path.js";
+import { encodeBytes, endsInSlash, KEY_ROUTE, keyOf, namespacePathOf, queryOf } from "./path.js";
 import { etagOf, isNotModified, withPreconditions } from "./preconditions.js";
 import { paramsFrom } from "./query.js";
 import { keyedId } from "./request-id.js";
@@ -99,7 +99,10 @@ class Keyspace {
     this.#unaryCalls.run("kv.append", whole, keyedId("kv.append", request), reply, result => {
       void reply
         .header("etag", etagOf(result.revision))
-        .header("location", `/v1/kv/${encodeBytes(result.key)}`);
+        .header(
+          "location",
+          `${namespacePathOf(request.originalUrl)}/v1/kv/${encodeBytes(result.key)}`,
+        );
       this.#send(reply, 201, result);
     });
   }

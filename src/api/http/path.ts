@@ -2,7 +2,7 @@
  * Decodes paths and queries to byte strings, exactly once and without normalization. For example,
  * `%FF` is the byte 255. Key paths bypass the router, because the router would decode them as text.
  */
-import type { OperationName } from "holdfast-protocol";
+import { NAMESPACE_PATH, type OperationName } from "holdfast-protocol";
 import { RequestError } from "../calls/failure.js";
 
 /** The path of an operation. */
@@ -27,9 +27,32 @@ const originForm = (url: string): string => {
   return rest.startsWith("/") ? rest : `/${rest}`;
 };
 
-/** The path of the original request, without its query. */
-export const pathOf = (originalUrl: string): string => {
+/**
+ * What may follow a namespace. No namespace has the segment `v1`, so the first one begins a path of
+ * the API. The other paths serve no data, and count only at the end.
+ */
+const AFTER_NAMESPACE =
+  /\/v1(?:\/|$)|(?<=.)\/(?:ui(?:\/(?:page\.js|page\.css|icon\.svg|licenses|))?|version|health|livez|readyz)$|\/?$/;
+
+interface SplitUrl {
+  /** Null outside a namespace. It has not been validated. */
+  readonly namespace: string | null;
+  /** The path and query of the same request outside a namespace. */
+  readonly url: string;
+}
+
+export function splitUrl(originalUrl: string): SplitUrl {
   const url = originForm(originalUrl);
+  if (!url.startsWith(NAMESPACE_PATH)) return { namespace: null, url };
+  const rest = url.slice(NAMESPACE_PATH.length - 1);
+  const [path = ""] = rest.split("?", 1);
+  const end = path.search(AFTER_NAMESPACE);
+  return { namespace: rest.slice(1, end), url: (end === path.length ? "/" : "") + rest.slice(end) };
+}
+
+/** The path of the original request, without its namespace and its query. */
+export const pathOf = (originalUrl: string): string => {
+  const { url } = splitUrl(originalUrl);
   const end = url.indexOf("?");
   return end < 0 ? url : url.slice(0, end);
 };
@@ -58,12 +81,18 @@ export const OLDER_GATEWAY = /^\/v3(?:alpha|beta)\//;
 
 /** Rewrites a URL for the router. A POST addresses a key only if its path ends in a slash. */
 export function routedUrl(method: string | undefined, originalUrl: string): string {
-  const url = originForm(originalUrl);
+  const { url } = splitUrl(originalUrl);
   if (v2PathOf(url) !== null) return V2_KEYS_ROUTE;
   if (!url.startsWith(KEY_PREFIX)) return url.replace(OLDER_GATEWAY, "/v3/");
   const path = pathOf(url);
   if (method === "POST" && !path.endsWith("/")) return url;
   return KEY_ROUTE + url.slice(path.length);
+}
+
+/** The part of the original request's path that selects its namespace, or "". */
+export function namespacePathOf(originalUrl: string): string {
+  const { namespace } = splitUrl(originalUrl);
+  return namespace === null ? "" : NAMESPACE_PATH + namespace;
 }
 
 /** The key in the original request's path: everything after `/v1/kv/`. */

@@ -2,7 +2,7 @@
 import { OPERATION_NAMES } from "holdfast-protocol";
 import type { Purpose } from "../../transport/memory/pool.js";
 import { purposeOf } from "../overload/memory.js";
-import { OLDER_GATEWAY, operationPath } from "./path.js";
+import { OLDER_GATEWAY, operationPath, pathOf } from "./path.js";
 import { isKeepAlivePath } from "./socket.js";
 
 const PURPOSES: ReadonlyMap<string, Purpose> = new Map([
@@ -23,7 +23,5 @@ const PURPOSES: ReadonlyMap<string, Purpose> = new Map([
 export function purposeOfRequest(method: string | undefined, url = ""): Purpose {
   if (isKeepAlivePath(url)) return "keepAlive";
   if (method === "DELETE") return purposeOf("kv.delete");
-  const query = url.indexOf("?");
-  const path = query < 0 ? url : url.slice(0, query);
-  return PURPOSES.get(path.replace(OLDER_GATEWAY, "/v3/")) ?? "normal";
+  return PURPOSES.get(pathOf(url).replace(OLDER_GATEWAY, "/v3/")) ?? "normal";
 }

@@ -20,7 +20,7 @@ function walk(schema: unknown, refTo: (name: string) => string): unknown {
   if (!isObject(schema)) return schema;
   const copy: Json = {};
   for (const [field, value] of Object.entries(schema)) {
-    if (field === "$id" || field === "x-holdfast") continue;
+    if (field === "$id" || field === "x-holdfast" || field === "x-name") continue;
     if (field === "$ref" && typeof value === "string") copy[field] = refTo(value);
     // Omit `maxLength`, because the node counts bytes whereas JSON Schema counts characters.
     else if (field === "maxLength" && isBytes(schema)) continue;

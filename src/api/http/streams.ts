@@ -20,10 +20,12 @@ import { plainFailure, RequestError, wireError } from "../calls/failure.js";
 import { StaleStreams } from "../calls/stale-streams.js";
 import type { Params } from "../calls/validation.js";
 import type { ApiContext } from "../context.js";
+import type { Namespace } from "../namespace/namespace.js";
 import { Backlog } from "../overload/backlog.js";
 import { callContextOf } from "./identity.js";
 import type { InFlightRequests } from "./in-flight.js";
 import { jsonBody } from "./json-body.js";
+import { namespaceOf } from "./namespace.js";
 import { sourceOf } from "./socket.js";
 import { answering, sendFailure, type UnaryCalls } from "./unary-calls.js";
 
@@ -120,6 +122,7 @@ class EventStream {
   readonly #context: ApiContext;
   readonly #name: StreamName;
   readonly #reply: FastifyReply;
+  readonly #namespace: Namespace | null;
   readonly #connection: Connection;
   readonly #backlog: Backlog;
   readonly #stale: StaleStreams;
@@ -136,7 +139,8 @@ class EventStream {
   constructor(context: ApiContext, name: StreamName, params: Params, reply: FastifyReply) {
     this.#context = context;
     this.#name = name;
-    this.#params = params;
+    this.#namespace = namespaceOf(reply.request.originalUrl);
+    this.#params = this.#namespace?.params(name, params) ?? params;
     this.#reply = reply;
     this.#beganMs = context.clock.monotonicMs();
     this.#connection = context.coordinator.connect(event => this.#onEvent(event));
@@ -152,9 +156,11 @@ class EventStream {
 
   start(): void {
     this.#callId += 1;
-    const context = { ...callContextOf(this.#reply.request), id: this.#callId, takesBatches: true };
-    this.#connection.call(this.#name, this.#params as never, context, outcome => {
+    const own = { ...callContextOf(this.#reply.request), id: this.#callId, takesBatches: true };
+    const context = this.#namespace?.context(own) ?? own;
+    this.#connection.call(this.#name, this.#params as never, context, full => {
       if (this.#isOver) return;
+      const outcome = this.#namespace?.outcome(this.#name, this.#params, full) ?? full;
       answering(this.#context, this.#reply, () => this.#answered(outcome as Outcome<StreamName>));
     });
   }
@@ -290,9 +296,10 @@ class EventStream {
     }
   }
 
-  #emit(event: PushedEvent): void {
-    if (this.#isOver || !("id" in event) || event.id !== this.#callId) return;
-    switch (event.event) {
+  #emit(full: PushedEvent): void {
+    if (this.#isOver || !("id" in full) || full.id !== this.#callId) return;
+    const event = this.#namespace === null ? full : this.#namespace.event(full);
+    switch (event?.event) {
       case "watch":
         if (event.changes.length === 0) this.#write(`id: ${event.revision}\n\n`);
         else this.#send(() => this.#messagesOf(event.changes));

@@ -8,7 +8,7 @@ import type { ApiContext } from "../context.js";
 import { BuiltFiles } from "./built-files.js";
 import { memberOrigins } from "./callers.js";
 import { addManual } from "./manual.js";
-import { pathOf } from "./path.js";
+import { namespacePathOf, pathOf } from "./path.js";
 import { sendFailure } from "./unary-calls.js";
 
 const PAGE = "/ui";
@@ -57,5 +57,9 @@ export const isVisit = ({ method, originalUrl, headers }: FastifyRequest): boole
   /\btext\/html\b/.test(headers.accept ?? "");
 
 /** Redirects with a relative URL, because a proxy may serve the node under a path prefix. */
-export const showWebUi = ({ originalUrl }: FastifyRequest, reply: FastifyReply): void =>
-  void reply.redirect(pathOf(originalUrl) === "/" ? "ui" : "../ui", 302);
+export function showWebUi({ originalUrl }: FastifyRequest, reply: FastifyReply): void {
+  // The address of a namespace need not end in a slash.
+  const last = originalUrl.split("?", 1)[0]?.split("/").at(-1) ?? "";
+  const folder = last === "" || namespacePathOf(originalUrl) === "" ? "" : `${last}/`;
+  void reply.redirect(pathOf(originalUrl) === "/" ? `${folder}ui` : "../ui", 302);
+}

@@ -25,6 +25,8 @@ import { release } from "../../transport/memory/release.js";
 import type { FieldCodec, Spelling } from "../calls/byte-strings.js";
 import { RequestError } from "../calls/failure.js";
 import type { ApiContext } from "../context.js";
+import { namespaceOf } from "../http/namespace.js";
+import { splitUrl } from "../http/path.js";
 import { rejectOnSocket, webSocketSource } from "../http/socket.js";
 import { NO_MEMORY } from "../overload/memory.js";
 import { decodeFrame, LargeFrame, SLICE_BYTES } from "./frames.js";
@@ -65,8 +67,10 @@ function rejectForeign(header: string | undefined): void {
 const allowsNoClusterId = (request: IncomingMessage): boolean =>
   allowsStandby(request) || (request.url ?? "").split(/[?&]/).includes(ALLOW_NO_CLUSTER_ID);
 
-const isUsualHandshake = ({ method, url, headers }: IncomingMessage): boolean =>
-  method === "GET" && url === "/v1/ws" && isOurs(headers["sec-websocket-protocol"] ?? "");
+const isUsualHandshake = ({ method, url = "", headers }: IncomingMessage): boolean =>
+  method === "GET" &&
+  splitUrl(url).url === "/v1/ws" &&
+  isOurs(headers["sec-websocket-protocol"] ?? "");
 
 /**
  * Handles an error of a WebSocket. If ws is already sending a close code (1009 or 1002), the socket
@@ -119,7 +123,7 @@ export class WebSocketEndpoint {
       if (isUsualHandshake(request) && isOpen && isAdmitted(request))
         app.websocketServer.handleUpgrade(request, stream, head, socket => {
           socket.on("error", terminateIfOpen);
-          this.#accept(socket, request);
+          this.#accept(socket, request, request.url ?? "");
         });
       else routed.emit("upgrade", request, stream, head);
     });
@@ -156,7 +160,7 @@ export class WebSocketEndpoint {
             message: NO_UPGRADE,
           });
         },
-        wsHandler: (socket, request) => this.#accept(socket, request.raw),
+        wsHandler: (socket, request) => this.#accept(socket, request.raw, request.originalUrl),
       });
     });
   }
@@ -194,7 +198,7 @@ export class WebSocketEndpoint {
     return this.#hasClusterId;
   }
 
-  #accept(socket: WebSocket, request: IncomingMessage): void {
+  #accept(socket: WebSocket, request: IncomingMessage, originalUrl: string): void {
     if (this.#live.size >= this.#context.limits.maxConnections) {
       socket.close(CLOSE.tryAgain, "TOO_MANY_CONNECTIONS");
       return;
@@ -226,8 +230,12 @@ export class WebSocketEndpoint {
             },
           })
         : null;
-    const sink = sinkOf(socket, json, logger, sent);
-    const session: FrameSession = new FrameSession(this.#sessions[spelling], { ...sink, source });
+    const sink = {
+      ...sinkOf(socket, json, logger, sent),
+      source,
+      namespace: namespaceOf(originalUrl),
+    };
+    const session: FrameSession = new FrameSession(this.#sessions[spelling], sink);
     const client = this.#liveness.add(socket);
     this.#live.add(session);
     if (allowsStandby(request)) this.#operators.add(session);

@@ -22,9 +22,10 @@ import type {
 import type { ClientSource } from "../../transport/fairness/source.js";
 import { CallCharge } from "../../transport/memory/account.js";
 import { TextError } from "../calls/byte-strings.js";
-import { plainFailure, responsesUnread, wireError } from "../calls/failure.js";
+import { plainFailure, RequestError, responsesUnread, wireError } from "../calls/failure.js";
 import { parameterBytes, TOO_MANY_PARAMETERS } from "../calls/measure.js";
 import { type CheckedOperation, type Params, unknownOperation } from "../calls/validation.js";
+import type { Namespace } from "../namespace/namespace.js";
 import { CALL_BYTES, NO_MEMORY, purposeOf, WATCH_BYTES } from "../overload/memory.js";
 import { type Hello, MessageError, type Request } from "./messages.js";
 import type { Outgoing } from "./outgoing.js";
@@ -51,6 +52,7 @@ const POLL_WITHOUT_CLIENT: Failure = {
 export interface CallsOwner {
   readonly source: ClientSource;
   readonly connection: Connection;
+  readonly namespace: Namespace | null;
   readonly outgoing: Pick<Outgoing, "isHeld" | "unsentBytes">;
   /** Called when a stream has started. */
   readonly onStream: () => void;
@@ -62,6 +64,7 @@ export class OpenCalls {
   readonly #context: SessionContext;
   readonly #source: ClientSource;
   readonly #connection: Connection;
+  readonly #namespace: Namespace | null;
   readonly #outgoing: CallsOwner["outgoing"];
   readonly #queue: CallsOwner["queue"];
   readonly #onStream: () => void;
@@ -73,11 +76,12 @@ export class OpenCalls {
 
   constructor(
     context: SessionContext,
-    { source, connection, outgoing, queue, onStream }: CallsOwner,
+    { source, connection, namespace, outgoing, queue, onStream }: CallsOwner,
   ) {
     this.#context = context;
     this.#source = source;
     this.#connection = connection;
+    this.#namespace = namespace;
     this.#outgoing = outgoing;
     this.#queue = queue;
     this.#onStream = onStream;
@@ -94,12 +98,18 @@ export class OpenCalls {
       this.#refuse(id, unknownOperation(request.op));
       return;
     }
-    const params = request.params ?? NO_PARAMS;
+    let params = request.params ?? NO_PARAMS;
     const callClass = callClassOf(operation.name);
-    const refusal =
+    let refusal =
       this.#counts[callClass] >= limit
         ? { ...plainFailure("TOO_MANY_REQUESTS"), details: { limit } }
         : this.#validate(operation, params, client);
+    try {
+      if (refusal === null) params = this.#namespace?.params(operation.name, params) ?? params;
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      refusal = error;
+    }
     const { account } = this.#source;
     const bytes = refusal === null ? CALL_BYTES + parameterBytes(params) : 0;
     // A keep-alive is never rejected. A client that piles them up is evicted instead.
@@ -128,8 +138,9 @@ export class OpenCalls {
   }
 
   /** Passes on an event of a stream or a lease. */
-  pushed(event: PushedEvent): void {
-    if (!this.#open) return;
+  pushed(full: PushedEvent): void {
+    const event = this.#namespace === null ? full : this.#namespace.event(full);
+    if (!this.#open || event === null) return;
     if (event.event === "end") this.#forget(event.id);
     const { codec } = this.#context;
     this.#queue(codec.encode(event) as EventMessage, codec.encodedBytes);
@@ -170,7 +181,9 @@ export class OpenCalls {
     nowMs: number,
   ): Call {
     const { name } = operation;
-    const settled = (outcome: Outcome): void => this.#onOutcome(operation, id, nowMs, outcome);
+    const namespace = this.#namespace;
+    const settled = (outcome: Outcome): void =>
+      this.#onOutcome(operation, id, nowMs, namespace?.outcome(name, params, outcome) ?? outcome);
     // The cast is safe, because the parameters were validated against the schema from which their
     // type is derived.
     return this.#context.calls.call(
@@ -178,7 +191,7 @@ export class OpenCalls {
       this.#connection,
       name,
       params as never,
-      context,
+      namespace?.context(context) ?? context,
       settled,
     );
   }

@@ -10,6 +10,7 @@ import type { FieldCodec } from "../calls/byte-strings.js";
 import type { Operations } from "../calls/validation.js";
 import type { ObserveCall } from "../context.js";
 import type { ApiLimits } from "../limits.js";
+import type { Namespace } from "../namespace/namespace.js";
 import type { FairCalls } from "../overload/calls.js";
 
 /** Receives a session's messages. */
@@ -22,6 +23,8 @@ export interface SessionSink {
   close(code: number, reason: string): void;
   /** If absent, the session cannot pause its input and is scheduled as a separate client. */
   readonly source?: ClientSource;
+  /** The namespace that the connection's path selects. */
+  readonly namespace?: Namespace | null;
 }
 
 /** The dependencies that all sessions share. */

@@ -98,6 +98,7 @@ export class FrameSession {
       onStream: () => this.#staleStreams.streamStarted(),
       source: this.#source,
       connection: this.#connection,
+      namespace: sink.namespace ?? null,
       outgoing: this.#outgoing,
       queue: (message, bytes) => this.#queue(message, bytes),
     });

@@ -1,7 +1,7 @@
 /** Access control: users, roles, API tokens and the enforcement mode. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { bytes, count, flag, Key, Prefix, record, ToEnd, text } from "./fields.js";
+import { count, flag, Key, marked, Prefix, RangeEnd, record, ToEnd, text } from "./fields.js";
 
 const named = (description: string) =>
   Type.String({ "x-holdfast": "text", minLength: 1, maxLength: LIMITS.textBytes, description });
@@ -32,12 +32,14 @@ const Verb = Type.Union(
 );
 const Verbs = Type.Array(Verb, { minItems: 1, maxItems: 7 });
 
-/** Either `prefix`, or `key` with an optional `rangeEnd` or `toEnd`. */
+const full = (schema: Type.TString) => Type.Optional(marked("plain", Type.String({ ...schema })));
+
+/** Either `prefix`, or `key` with an optional `rangeEnd` or `toEnd`. Roles have full names. */
 const span = {
-  key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
+  key: full(Key),
+  rangeEnd: full(RangeEnd),
   toEnd: Type.Optional(ToEnd),
-  prefix: Type.Optional(Prefix),
+  prefix: full(Prefix),
 };
 
 export const Changed = record({

@@ -165,6 +165,7 @@ export const ADMIN_OPERATIONS = {
   "role.grant": {
     description: "Sets a role's permissions for a range of keys and names.",
     params: access.RoleGrantParams,
+    needsRoot: "roles have full names",
     rule: spanRule,
     result: access.Changed,
     errors: ["STATE_FULL", "KEY_TOO_LARGE", ...OF_ROLE],
@@ -172,6 +173,7 @@ export const ADMIN_OPERATIONS = {
   "role.revoke": {
     description: "Revokes a role's permissions for exactly this range.",
     params: access.RoleRevokeParams,
+    needsRoot: "roles have full names",
     rule: spanRule,
     result: access.Changed,
     errors: ["KEY_TOO_LARGE", ...OF_ROLE],

@@ -2,6 +2,8 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterLease,
+  AfterName,
   bytes,
   count,
   flag,
@@ -9,6 +11,7 @@ import {
   LastKnown,
   Lease,
   LeaseTtlMs,
+  marked,
   Name,
   Owner,
   RemainingMs,
@@ -23,7 +26,7 @@ const Tie = record({
     Type.Literal("job"),
     Type.Literal("queue"),
   ]),
-  name: bytes("The name of the lock, election, job or work queue."),
+  name: marked("name", bytes("The name of the lock, election, job or work queue.")),
   sinceMs: Type.Optional(
     count("How long the client has been holding or waiting. Absent if unknown."),
   ),
@@ -32,10 +35,10 @@ const Tie = record({
 
 export const ClientListParams = record({
   name: Type.Optional(
-    bytes("Only clients that hold this lock or wait for it.", LIMITS.nameBytes, 1),
+    marked("name", bytes("Only clients that hold this lock or wait for it.", LIMITS.nameBytes, 1)),
   ),
   search: Type.Optional(text("Only clients whose owner contains this text, ignoring case.", 1)),
-  after: Type.Optional(bytes("Start after this lease. Used for pagination.", 16)),
+  after: Type.Optional(AfterLease),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const ClientListResult = record({
@@ -61,14 +64,19 @@ export const ClientListResult = record({
   ),
   more: flag("Whether more results are available."),
   next: Type.Optional(
-    bytes("If `more` is true, pass this value as `after` to get the next page.", 16),
+    marked(
+      "plain",
+      bytes("If `more` is true, pass this value as `after` to get the next page.", 16),
+    ),
   ),
   lastKnown: Type.Optional(LastKnown),
 });
 
 export const ElectionListParams = record({
-  prefix: Type.Optional(bytes("Only elections whose names begin with this prefix.")),
-  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  prefix: Type.Optional(
+    marked("prefix", bytes("Only elections whose names begin with this prefix.")),
+  ),
+  after: Type.Optional(AfterName),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const ElectionListResult = record({

@@ -2,12 +2,15 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterName,
   bytes,
   CannotBeNotified,
   count,
   flag,
   Key,
   LastKnown,
+  marked,
+  prose,
   record,
   remark,
   Token,
@@ -18,7 +21,7 @@ import { RelatedKeys } from "./related-keys.js";
 
 /** A lock's name for display. Only the fields in `BYTE_FIELDS` can carry arbitrary bytes. */
 const lockName = (description: string) =>
-  Type.String({ "x-holdfast": "text", maxLength: LIMITS.nameBytes, description });
+  marked("name", Type.String({ "x-holdfast": "text", maxLength: LIMITS.nameBytes, description }));
 
 /** The codes are stable, because alerts and scripts refer to them. New codes may be added. */
 const Code = Type.Union(
@@ -98,8 +101,11 @@ const Kind = Type.Union([
   Type.Literal("job"),
   Type.Literal("partitions"),
 ]);
-const Subject = bytes(
-  "The name of the lock, election, queue, job, partition set or member, or the id of the cluster.",
+const Subject = marked(
+  "subject",
+  bytes(
+    "The name of the lock, election, queue, job, partition set or member, or the id of the cluster.",
+  ),
 );
 
 const Severity = Type.Union(
@@ -156,9 +162,9 @@ export const Finding = record(
     severity: Severity,
     kind: Kind,
     name: Subject,
-    cause: remark("A description of the problem, which does not repeat the name."),
-    summary: Type.Optional(remark("The problem in one short sentence.")),
-    details: Type.Optional(remark("What `cause` says beyond the summary.")),
+    cause: prose("A description of the problem, which does not repeat the name."),
+    summary: Type.Optional(prose("The problem in one short sentence.")),
+    details: Type.Optional(prose("What `cause` says beyond the summary.")),
     description: Type.Optional(Description),
     tz: Type.Optional(Zone),
     times: Type.Optional(
@@ -191,9 +197,9 @@ export const Finding = record(
     waiters: Type.Optional(
       Type.Array(text("An owner."), { description: "The owners of the first waiting requests." }),
     ),
-    advice: remark("The recommended action."),
+    advice: prose("The recommended action."),
     command: Type.Optional(
-      remark("A shell command that performs the action or shows more detail."),
+      marked("command", remark("A shell command that performs the action or shows more detail.")),
     ),
     action: Type.Optional(
       Type.Union(
@@ -277,7 +283,7 @@ const Expected = record(expected, "What users have declared to be normal.");
 
 const Use = record({
   kind: Kind,
-  state: remark("A sentence that describes the current state."),
+  state: prose("A sentence that describes the current state."),
   expected: Type.Optional(Expected),
   usualMs: Type.Optional(
     count("How long the lock, or one item of the queue, is usually held at most, if known."),
@@ -285,16 +291,19 @@ const Use = record({
 });
 const Match = record({ kind: Kind, name: Subject, description: Type.Optional(Description) });
 export const DiagnosisExplainParams = record({
-  name: bytes("A lock, election, work queue, job or partition set.", LIMITS.nameBytes, 1),
+  name: marked(
+    "name",
+    bytes("A lock, election, work queue, job or partition set.", LIMITS.nameBytes, 1),
+  ),
 });
 const Blocker = record({
-  name: bytes("The name of the lock."),
+  name: marked("name", bytes("The name of the lock.")),
   owner: Type.Optional(text("The owner of the lock's first holder.")),
   waitsFor: Type.Optional(
     record(
       {
         kind: Type.Union([Type.Literal("lock"), Type.Literal("job")]),
-        name: bytes("The name of the lock or job."),
+        name: marked("name", bytes("The name of the lock or job.")),
         waitingMs: count("How long the holder has waited."),
       },
       "What the holder is waiting for. Absent if the caller does not have permission to see it.",
@@ -303,10 +312,10 @@ const Blocker = record({
 });
 export const DiagnosisExplainResult = record({
   name: Subject,
-  answer: remark(
+  answer: prose(
     "A short explanation of why there is no progress, or of the current state if nothing is wrong.",
   ),
-  command: Type.Optional(remark("The suggested next command.")),
+  command: Type.Optional(marked("command", remark("The suggested next command."))),
   needsPerson: flag(
     "Whether an operator must act, which is the case if a finding is more severe than a notice.",
   ),
@@ -346,14 +355,14 @@ export const DiagnosisExpectParams = record({
   kind: Type.Union([Type.Literal("lock"), Type.Literal("queue")], {
     description: "Use `lock` for semaphores and elections too.",
   }),
-  name: bytes("The name of the lock or queue.", LIMITS.nameBytes, 1),
+  name: marked("name", bytes("The name of the lock or queue.", LIMITS.nameBytes, 1)),
   ...expected,
 });
 export const DiagnosisExpectResult = record({});
 const PageLimit = count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords);
 export const DiagnosisExpectationsParams = record({
   kind: DiagnosisExpectParams.properties.kind,
-  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  after: Type.Optional(AfterName),
   limit: Type.Optional(PageLimit),
 });
 export const DiagnosisExpectationsResult = record({
@@ -363,7 +372,7 @@ export const DiagnosisExpectationsResult = record({
 
 const muted = {
   kind: Kind,
-  name: bytes("The `name` of the finding.", LIMITS.nameBytes),
+  name: marked("subject", bytes("The `name` of the finding.", LIMITS.nameBytes)),
   code: Type.Optional(Code),
 };
 export const DiagnosisMuteParams = record({
@@ -376,7 +385,9 @@ export const DiagnosisMuteResult = record({});
 /** A position in the list of mutes contains a kind and a code besides the name. */
 const MUTE_CURSOR_BYTES = LIMITS.nameBytes + 128;
 export const DiagnosisMutesParams = record({
-  after: Type.Optional(bytes("The `next` of the previous page.", MUTE_CURSOR_BYTES)),
+  after: Type.Optional(
+    marked("plain", bytes("The `next` of the previous page.", MUTE_CURSOR_BYTES)),
+  ),
   limit: Type.Optional(PageLimit),
 });
 export const DiagnosisMutesResult = record({
@@ -389,7 +400,10 @@ export const DiagnosisMutesResult = record({
     }),
   ),
   next: Type.Optional(
-    bytes("The `after` of the next page. Absent on the last page.", MUTE_CURSOR_BYTES),
+    marked(
+      "plain",
+      bytes("The `after` of the next page. Absent on the last page.", MUTE_CURSOR_BYTES),
+    ),
   ),
 });
 export const DiagnosisUnmuteParams = record(muted);
@@ -402,8 +416,8 @@ const PastFinding = record({
   severity: Severity,
   kind: Kind,
   name: Subject,
-  cause: remark("The last description of the problem at its highest severity."),
-  summary: Type.Optional(remark("The first sentence of `cause`.")),
+  cause: prose("The last description of the problem at its highest severity."),
+  summary: Type.Optional(prose("The first sentence of `cause`.")),
   description: Type.Optional(Description),
   tz: Type.Optional(Zone),
   startedWallMs: count("When the problem started, in milliseconds since 1970."),
@@ -413,7 +427,7 @@ const PastFinding = record({
   wasMuted: Type.Optional(flag("Whether the finding was muted for its whole duration.")),
 });
 export const DiagnosisHistoryParams = record({
-  name: Type.Optional(bytes("Only findings about this name.", LIMITS.nameBytes, 1)),
+  name: Type.Optional(marked("name", bytes("Only findings about this name.", LIMITS.nameBytes, 1))),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, 1_000)),
 });
 export const DiagnosisHistoryResult = record({

@@ -35,6 +35,28 @@ export const text = (description: string, minLength = 0) =>
 export const remark = (description: string) =>
   Type.String({ "x-holdfast": "text", maxLength: LIMITS.remarkBytes, description });
 
+/**
+ * How a namespace changes a string:
+ * - `name`: a key or a name, which must not be empty.
+ * - `bound`: a cursor or the end of a range, which may be empty.
+ * - `prefix`: selects names. If it is absent, and `key` is too, it selects the whole namespace.
+ * - `directory`: the prefix of sequenced keys, whose trailing slashes are ignored.
+ * - `subject`: a name, unless the `kind` beside it is the cluster or a member.
+ * - `requested`: a lock's name. It is empty for the lock that has the namespace's own name.
+ * - `command`: a suggested command line.
+ * - `prose`: sentences that may contain names and command lines.
+ * - `plain`: never changed, although fields with this name are names elsewhere.
+ */
+export type NameRole =
+  | ("name" | "bound" | "prefix" | "directory" | "subject" | "requested")
+  | ("command" | "prose" | "plain");
+
+/** Marks a newly created schema of a string with its role in a namespace. */
+export const marked = (role: NameRole, schema: Type.TString): Type.TString =>
+  Object.assign(schema, { "x-name": role });
+
+export const prose = (description: string) => marked("prose", remark(description));
+
 export const count = (description: string, minimum = 0, maximum = SAFE) =>
   Type.Integer({ minimum, maximum, description });
 
@@ -43,12 +65,22 @@ export const flag = (description: string) => Type.Boolean({ description });
 /** Marks a range without an upper bound. */
 export const ToEnd = flag("Selects all keys from `key` onwards. Use instead of `rangeEnd`.");
 
-export const Key = bytes("A key.", LIMITS.keyBytes, 1);
-export const Prefix = bytes(
-  "Selects all keys that begin with this prefix. The empty prefix selects all keys.",
+export const Key = marked("name", bytes("A key.", LIMITS.keyBytes, 1));
+export const Prefix = marked(
+  "prefix",
+  bytes("Selects all keys that begin with this prefix. The empty prefix selects all keys."),
+);
+export const RangeEnd = marked(
+  "bound",
+  bytes("The exclusive end of the range that starts at `key`."),
+);
+export const AfterName = marked("bound", bytes("Start after this name. Used for pagination."));
+export const AfterLease = marked(
+  "plain",
+  bytes("Start after this lease. Used for pagination.", 16),
 );
 export const Value = bytes("A value.", LIMITS.valueBytes);
-export const Name = bytes("A lock's or election's name.", LIMITS.nameBytes, 1);
+export const Name = marked("name", bytes("A lock's or election's name.", LIMITS.nameBytes, 1));
 export const Lease = Type.String({
   pattern: "^(?:[1-9a-f][0-9a-f]{0,14}|[1-7][0-9a-f]{15})$",
   description: "A lease's id: lowercase hex without leading zeros, at most 63 bits.",
@@ -94,7 +126,10 @@ export const Consistency = Type.Union(
 export const OnlyVisible = flag(
   "Omit the entries that the caller does not have permission to see. This is the default without `prefix`. Otherwise the caller needs a permission for the whole prefix.",
 );
-export const NextName = bytes("If `more` is true, pass this name as `after` to get the next page.");
+export const NextName = marked(
+  "bound",
+  bytes("If `more` is true, pass this name as `after` to get the next page."),
+);
 
 /** Without a leader, reads return the state that the node last applied. */
 export const LastKnown = record(
@@ -104,7 +139,7 @@ export const LastKnown = record(
 
 /** Identifies a grant, either by its key or by lock name and token. */
 export const GrantRef = Type.Union([record({ key: Key }), record({ name: Name, token: Token })]);
-export const QueueName = text("The name of a work queue: 1 to 256 bytes.", 1);
+export const QueueName = marked("name", text("The name of a work queue: 1 to 256 bytes.", 1));
 export const ClaimToken = count("The token of a claim. Each later claim has a higher token.", 1);
 /** Identifies the claim on a queue item. */
 export const ClaimRef = record({ queue: QueueName, token: ClaimToken });
@@ -167,7 +202,9 @@ export const ListedRecord = record({
   modRevision: Revision,
   version: count("The number of writes to the key since it was created."),
   lease: Type.Optional(Lease),
-  lock: Type.Optional(bytes("With `markLocks`, the name of the lock that this key requests.")),
+  lock: Type.Optional(
+    marked("requested", bytes("With `markLocks`, the name of the lock that this key requests.")),
+  ),
 });
 
 /** A client has asked the holder to release the lock. */

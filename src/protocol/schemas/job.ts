@@ -6,6 +6,7 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterName,
   bytes,
   Consistency,
   count,
@@ -13,6 +14,7 @@ import {
   Labels,
   LastKnown,
   Lease,
+  marked,
   NextName,
   OnlyVisible,
   Owner,
@@ -27,7 +29,7 @@ import { Granted } from "./lock.js";
 import { LEASED } from "./operation-errors.js";
 import { leaseRule, scheduleRule } from "./rules.js";
 
-export const Job = bytes("The name of a job.", LIMITS.nameBytes, 1);
+export const Job = marked("name", bytes("The name of a job.", LIMITS.nameBytes, 1));
 const time = (what: string) => count(`${what}, in milliseconds since the Unix epoch.`);
 export const Slot = time("The scheduled time that identifies the run");
 const Limit = count("The maximum number to return; default 100.", 1, LIMITS.rangeDefaultRecords);
@@ -310,8 +312,10 @@ export const JOB_OPERATIONS = {
   "job.list": {
     description: "Lists the jobs that have a definition or have had runs.",
     params: record({
-      prefix: Type.Optional(bytes("Only jobs whose names begin with this prefix.")),
-      after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+      prefix: Type.Optional(
+        marked("prefix", bytes("Only jobs whose names begin with this prefix.")),
+      ),
+      after: Type.Optional(AfterName),
       limit: Type.Optional(Limit),
       runs: Type.Optional(LastRuns),
       onlyVisible: Type.Optional(OnlyVisible),

@@ -12,7 +12,9 @@ import {
   KeyRecord,
   Lease,
   ListedRecord,
+  marked,
   Prefix,
+  RangeEnd,
   Revision,
   record,
   ToEnd,
@@ -66,9 +68,12 @@ export const KvPutResult = record({
 });
 
 export const KvAppendParams = record({
-  prefix: bytes(
-    "The new key consists of this prefix, a slash, and its create revision as 20 digits. Trailing slashes are ignored, and are rejected with `lease`.",
-    LIMITS.nameBytes,
+  prefix: marked(
+    "directory",
+    bytes(
+      "The new key consists of this prefix, a slash, and its create revision as 20 digits. Trailing slashes are ignored, and are rejected with `lease`.",
+      LIMITS.nameBytes,
+    ),
   ),
   value: Value,
   lease: Type.Optional(Lease),
@@ -94,7 +99,7 @@ export const KvGetResult = KeyRecord;
 /** Either `prefix`, or `key` with an optional `rangeEnd` or `toEnd`. The default is all keys. */
 const keySpan = {
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
+  rangeEnd: Type.Optional(RangeEnd),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
 };
@@ -108,7 +113,9 @@ export const KvRangeParams = record({
       LIMITS.rangeRecords,
     ),
   ),
-  after: Type.Optional(bytes("Start after this key, in the requested order. Used for pagination.")),
+  after: Type.Optional(
+    marked("bound", bytes("Start after this key, in the requested order. Used for pagination.")),
+  ),
   order: Type.Optional(Type.Union([Type.Literal("ascend"), Type.Literal("descend")])),
   sortBy: Type.Optional(
     Type.Union(
@@ -231,6 +238,7 @@ export const KV_OPERATIONS = {
       "Discards the history before a revision. Earlier revisions can no longer be read or watched.",
     params: KvCompactParams,
     result: KvCompactResult,
+    needsRoot: "it discards the history of the whole cluster",
     errors: ["HISTORY_GONE", "REVISION_IN_FUTURE"],
   },
 } as const;

@@ -2,6 +2,7 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterLease,
   bytes,
   count,
   Deadlines,
@@ -10,6 +11,7 @@ import {
   Labels,
   Lease,
   LeaseTtlMs,
+  marked,
   Owner,
   RemainingMs,
   record,
@@ -81,7 +83,7 @@ export const LeaseGetResult = record({
   owner: Type.Optional(Owner),
   labels: Type.Optional(Labels),
   keys: Type.Optional(
-    Type.Array(bytes("A key that is deleted with the lease."), {
+    Type.Array(marked("name", bytes("A key that is deleted with the lease.")), {
       description: "The attached keys in byte order, truncated to 4 MiB.",
     }),
   ),
@@ -93,7 +95,7 @@ export const LeaseGetResult = record({
 });
 
 export const LeaseListParams = record({
-  after: Type.Optional(bytes("Start after this lease. Used for pagination.", 16)),
+  after: Type.Optional(AfterLease),
   limit: Type.Optional(count("The maximum number to return.", 1, LIMITS.rangeRecords)),
 });
 export const LeaseListResult = record({

@@ -6,7 +6,7 @@ import * as activity from "./activity.js";
 import * as client from "./client.js";
 import * as cluster from "./cluster.js";
 import * as diagnosis from "./diagnosis.js";
-import { count, record, text } from "./fields.js";
+import { count, marked, record, text } from "./fields.js";
 import { JOB_OPERATIONS as JOB } from "./job.js";
 import * as lock from "./lock.js";
 import { PARTITION_OPERATIONS as PARTITION } from "./partition.js";
@@ -81,7 +81,7 @@ export const LiveNextResult = record({
       record({
         at: At,
         version: Version,
-        error: record({ code: Type.String(), message: text("What went wrong.") }),
+        error: record({ code: Type.String(), message: marked("prose", text("What went wrong.")) }),
       }),
     ]),
     { description: "Only the results that differ from the versions in the request." },

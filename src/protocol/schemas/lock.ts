@@ -4,6 +4,7 @@ import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
   Actor,
+  AfterName,
   Asked,
   bytes,
   Consistency,
@@ -19,7 +20,9 @@ import {
   LastKnown,
   Lease,
   LeaseTtlMs,
+  marked,
   Name,
+  NextName,
   OnlyVisible,
   Owner,
   PollMs,
@@ -130,10 +133,13 @@ export const LockWaitResult = GrantedAll;
 export const LockAcquireResult = Type.Union([GrantedAll, Waiting]);
 export const ElectionCampaignResult = Type.Union([Granted, Waiting]);
 
-const To = bytes(
-  "The key of a waiting request that receives the lock next, ahead of all other waiting requests.",
-  LIMITS.keyBytes,
-  1,
+const To = marked(
+  "name",
+  bytes(
+    "The key of a waiting request that receives the lock next, ahead of all other waiting requests.",
+    LIMITS.keyBytes,
+    1,
+  ),
 );
 export const LockReleaseParams = Type.Union([
   record({ key: Key, toKey: Type.Optional(To) }),
@@ -199,9 +205,12 @@ export const LockInspectResult = record({
   waiters: Type.Array(Holder, { description: "The first waiting requests, in order." }),
   waiterCount: count("The number of waiting requests."),
   recent: Type.Array(Transition, { description: "The last grants that ended, newest first." }),
-  ignored: Type.Array(bytes("A key under the lock's name that is not a lock request."), {
-    description: "Empty unless the caller may read all keys under the lock's name.",
-  }),
+  ignored: Type.Array(
+    marked("name", bytes("A key under the lock's name that is not a lock request.")),
+    {
+      description: "Empty unless the caller may read all keys under the lock's name.",
+    },
+  ),
   relatedKeys: Type.Optional(RelatedKeys),
   quietForMs: Type.Optional(
     count("How much longer the cluster will not grant locks, after a restore from a backup."),
@@ -212,7 +221,7 @@ export const LockInspectResult = record({
 
 export const LockListParams = record({
   prefix: Type.Optional(Prefix),
-  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  after: Type.Optional(AfterName),
   owner: Type.Optional(text("Only locks that are held by this owner.")),
   limit: Type.Optional(count("The maximum number to return.", 1, LIMITS.rangeRecords)),
   orderBy: Type.Optional(
@@ -265,7 +274,7 @@ export const LockListResult = record({
     },
   ),
   more: flag("Whether more results are available."),
-  next: Type.Optional(bytes("If `more` is true, pass this name as `after` to get the next page.")),
+  next: Type.Optional(NextName),
   total: Type.Optional(count("With `orderBy: wait`, the total number of entries.")),
   lastKnown: Type.Optional(LastKnown),
   revision: Revision,

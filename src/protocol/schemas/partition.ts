@@ -2,11 +2,13 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterName,
   bytes,
   Consistency,
   count,
   flag,
   Lease,
+  marked,
   NextName,
   OnlyVisible,
   Owner,
@@ -15,10 +17,13 @@ import {
 } from "./fields.js";
 import { LEASED } from "./operation-errors.js";
 
-const SetName = bytes(
-  "The name of a partition set. Partition 7 of `feeds` is the lock `feeds/7`.",
-  LIMITS.textBytes,
-  1,
+const SetName = marked(
+  "name",
+  bytes(
+    "The name of a partition set. Partition 7 of `feeds` is the lock `feeds/7`.",
+    LIMITS.textBytes,
+    1,
+  ),
 );
 const Count = count("The number of partitions.", 1, LIMITS.partitionsPerSet);
 const SettleMs = count(
@@ -56,8 +61,10 @@ export const PARTITION_OPERATIONS = {
   "partition.list": {
     description: "Lists the partition sets.",
     params: record({
-      prefix: Type.Optional(bytes("Only sets whose names begin with this prefix.")),
-      after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+      prefix: Type.Optional(
+        marked("prefix", bytes("Only sets whose names begin with this prefix.")),
+      ),
+      after: Type.Optional(AfterName),
       limit: Type.Optional(
         count(
           "The maximum number of sets, by default 100. A page of large sets is shorter.",

@@ -8,6 +8,7 @@ import {
   flag,
   Labels,
   LastKnown,
+  marked,
   NextName,
   OnlyVisible,
   Owner,
@@ -197,8 +198,8 @@ export const QueueInspectResult = record({
 });
 const Limit = count("The maximum number to return.", 1, LIMITS.rangeRecords);
 export const QueueListParams = record({
-  prefix: Type.Optional(text("Only queues whose names begin with this prefix.")),
-  after: Type.Optional(text("Start after this name. Used for pagination.")),
+  prefix: Type.Optional(marked("prefix", text("Only queues whose names begin with this prefix."))),
+  after: Type.Optional(marked("bound", text("Start after this name. Used for pagination."))),
   limit: Type.Optional(Limit),
   workers: Type.Optional(WithWorkers),
   includeEmpty: Type.Optional(

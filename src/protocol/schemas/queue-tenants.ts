@@ -2,7 +2,7 @@
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { Consistency, count, flag, QueueName, record, remark, text } from "./fields.js";
+import { Consistency, count, flag, marked, QueueName, record, remark, text } from "./fields.js";
 
 export const Tenant = text("The name of a tenant, which is the value of the tenant label.", 1);
 const Label = Type.String({
@@ -117,8 +117,11 @@ export const QueueTenantsParams = record({
   name: QueueName,
   tenant: Type.Optional(text("Only this tenant. It is listed even if it has no items.", 1)),
   after: Type.Optional(
-    text(
-      "List in order of name, and start after this name. Pass an empty text for the first page.",
+    marked(
+      "plain",
+      text(
+        "List in order of name, and start after this name. Pass an empty text for the first page.",
+      ),
     ),
   ),
   limit: Type.Optional(count("The maximum number to return; default 100.", 1, LIMITS.rangeRecords)),

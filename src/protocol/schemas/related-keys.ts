@@ -1,6 +1,6 @@
 /** The keys that an operator may mean by a lock's name. No field contains a key's value. */
 import * as Type from "typebox";
-import { bytes, count, flag, Key, Lease, Name, record, text } from "./fields.js";
+import { bytes, count, flag, Key, Lease, marked, Name, record, text } from "./fields.js";
 
 const relatedKey = {
   key: Key,
@@ -34,7 +34,7 @@ const ExactKey = record(
 
 const SequencedKeys = record(
   {
-    name: bytes("The directory, without the slash that precedes the numbers."),
+    name: marked("name", bytes("The directory, without the slash that precedes the numbers.")),
     first: Type.Array(
       record({
         ...relatedKey,

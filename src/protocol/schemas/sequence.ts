@@ -2,11 +2,21 @@
 
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { bytes, ClaimRef, count, flag, OnlyVisible, record, remark, text } from "./fields.js";
+import {
+  bytes,
+  ClaimRef,
+  count,
+  flag,
+  marked,
+  OnlyVisible,
+  record,
+  remark,
+  text,
+} from "./fields.js";
 
-export const SequenceName = text(
-  "The name of a sequence: 1 to 256 bytes. A sequence starts at 1.",
-  1,
+export const SequenceName = marked(
+  "name",
+  text("The name of a sequence: 1 to 256 bytes. A sequence starts at 1.", 1),
 );
 export const First = count("The first allocated number.", 1);
 export const Last = count("The last allocated number.", 1);
@@ -17,10 +27,13 @@ export const SequenceNextParams = record({
   count: Type.Optional(count("How many numbers to allocate; default 1.", 1, LIMITS.numbersPerDraw)),
   item: Type.Optional(ClaimRef),
   key: Type.Optional(
-    bytes(
-      "Requests with the same key, such as the id of an order, receive the same numbers. Cannot be combined with `item`.",
-      LIMITS.textBytes,
-      1,
+    marked(
+      "plain",
+      bytes(
+        "Requests with the same key, such as the id of an order, receive the same numbers. Cannot be combined with `item`.",
+        LIMITS.textBytes,
+        1,
+      ),
     ),
   ),
   keepMs: Type.Optional(
@@ -54,8 +67,10 @@ const status = {
  */
 export const SequenceGetResult = record({ ...status, isOnHold: IsHeld });
 export const SequenceListParams = record({
-  prefix: Type.Optional(text("Only sequences whose names begin with this prefix.")),
-  after: Type.Optional(text("Start after this name. Used for pagination.")),
+  prefix: Type.Optional(
+    marked("prefix", text("Only sequences whose names begin with this prefix.")),
+  ),
+  after: Type.Optional(marked("bound", text("Start after this name. Used for pagination."))),
   limit: Type.Optional(Limit),
   onlyVisible: Type.Optional(OnlyVisible),
 });

@@ -6,6 +6,7 @@
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
 import {
+  AfterName,
   bytes,
   Consistency,
   count,
@@ -14,6 +15,7 @@ import {
   Labels,
   LastKnown,
   Lease,
+  marked,
   Name,
   NextName,
   OnlyVisible,
@@ -130,8 +132,8 @@ const Outcomes = Type.Union([
   Type.Literal("abandoned"),
 ]);
 export const SlotJobsParams = record({
-  prefix: Type.Optional(bytes("Only jobs whose names begin with this prefix.")),
-  after: Type.Optional(bytes("Start after this name. Used for pagination.")),
+  prefix: Type.Optional(marked("prefix", bytes("Only jobs whose names begin with this prefix."))),
+  after: Type.Optional(AfterName),
   limit: Type.Optional(
     count("The maximum number to return; default 1000.", 1, LIMITS.rangeRecords),
   ),

@@ -17,8 +17,10 @@ import {
   HeldBy,
   Key,
   Lease,
+  marked,
   Prefix,
   QueueName,
+  RangeEnd,
   Revision,
   record,
   ToEnd,
@@ -41,7 +43,7 @@ import { SequenceNextParams, SequenceNextResult } from "./sequence.js";
 
 const span = {
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
+  rangeEnd: Type.Optional(RangeEnd),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
 };
@@ -115,13 +117,19 @@ const putStep = record({
 });
 const appendStep = record({
   append: record({
-    prefix: bytes("The prefix of the sequenced key, as in `kv.append`.", LIMITS.nameBytes),
+    prefix: marked(
+      "directory",
+      bytes("The prefix of the sequenced key, as in `kv.append`.", LIMITS.nameBytes),
+    ),
     value: Value,
     lease: Type.Optional(Lease),
     ...ttl,
     sequence: Type.Optional(
-      text(
-        "End the key with the next number of this sequence, as 16 digits, instead of with its revision.",
+      marked(
+        "name",
+        text(
+          "End the key with the next number of this sequence, as 16 digits, instead of with its revision.",
+        ),
       ),
     ),
   }),

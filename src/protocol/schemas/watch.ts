@@ -4,13 +4,13 @@
  */
 
 import * as Type from "typebox";
-import { bytes, count, flag, Key, Prefix, Revision, record, ToEnd } from "./fields.js";
+import { count, flag, Key, Prefix, RangeEnd, Revision, record, ToEnd } from "./fields.js";
 import { WATCHED } from "./operation-errors.js";
 import { spanRule } from "./rules.js";
 
 export const WatchStartParams = record({
   key: Type.Optional(Key),
-  rangeEnd: Type.Optional(bytes("The exclusive end of the range that starts at `key`.")),
+  rangeEnd: Type.Optional(RangeEnd),
   toEnd: Type.Optional(ToEnd),
   prefix: Type.Optional(Prefix),
   from: Type.Optional(

@@ -92,6 +92,11 @@ export interface CallContext {
   /** Defaults to the connection's caller. */
   readonly caller?: Caller;
   /**
+   * The prefix of the caller's namespace, with its slash. The parameters already have full names.
+   * Lists, findings and searches omit everything outside.
+   */
+  readonly namespace?: string;
+  /**
    * The number by which pushed events (`position`, `watch`, `observe`, `end`) refer to this call.
    * It is unique among the connection's calls in progress, and defaults to 0.
    */

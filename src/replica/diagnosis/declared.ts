@@ -9,8 +9,22 @@ import type { Finding } from "./findings/finding.js";
 
 const DEFAULT_SHOWN = 1_000;
 
-const mutes = reading<"diagnosis.mutes">((call, { after = "", limit = DEFAULT_SHOWN }) => {
+/** The start of a `muteKey` about a name that has a prefix: the subject and the name's length. */
+const NAMED_MUTE = /^(?!member )([a-z]+) (\d+) /;
+
+/** Replaces the prefix `from` of the name in a cursor with `to`. */
+function movedCursor(cursor: string, from: string, to: string): string {
+  const [head, subject, length] = NAMED_MUTE.exec(cursor) ?? [];
+  if (head === undefined) return cursor;
+  const rest = cursor.slice(head.length + from.length);
+  return `${subject} ${Number(length) - from.length + to.length} ${to}${rest}`;
+}
+
+const mutes = reading<"diagnosis.mutes">((call, params) => {
   const { core } = call;
+  const { namespace = "" } = call.context;
+  const { limit = DEFAULT_SHOWN } = params;
+  const after = movedCursor(params.after ?? "", "", namespace);
   const sees = seenBy(call);
   const wallMs = core.wall.nowMs();
   const page = listMutes(core.machine.state, { after, limit, wallMs }, ({ subject, name }) =>
@@ -24,13 +38,17 @@ const mutes = reading<"diagnosis.mutes">((call, { after = "", limit = DEFAULT_SH
     why,
     endsInMs: Math.ceil(untilWallMs - wallMs),
   }));
-  return { mutes: shown, ...(page.next === null ? {} : { next: page.next }) };
+  return {
+    mutes: shown,
+    ...(page.next === null ? {} : { next: movedCursor(page.next, namespace, "") }),
+  };
 });
 
 const expectations = reading<"diagnosis.expectations">(
   (call, { kind, after = "", limit = DEFAULT_SHOWN }) => {
     const { items, more } = pageFor(call, { after, limit }, place => {
-      const page = listExpectations(call.core.machine.state, kind, place.after, place.limit);
+      const { namespace: prefix = "" } = call.context;
+      const page = listExpectations(call.core.machine.state, kind, { prefix, ...place });
       return { items: page.found, more: page.more };
     });
     const shown = items.map(({ name, holdMs, waitMs, permanent }) => ({

@@ -2,10 +2,10 @@
 import { jobOfLock, type ResultOf } from "holdfast-protocol";
 import { editDistance } from "../../base/edit-distance.js";
 import { partitionOfLock, type ReadonlyState } from "../../state/index.js";
+import type { Sees } from "./findings/finding.js";
 import type { Survey } from "./survey.js";
 
 type Match = ResultOf<"diagnosis.find">["matches"][number];
-type Sees = (subject: Match) => boolean;
 
 /** The maximum number of names that are compared with an unknown name by edit distance. */
 const MAX_COMPARED = 2_000;
@@ -19,6 +19,10 @@ function* names({ others, locks, free }: Survey): Generator<Match> {
   for (const name of free) if (jobOfLock(name) === null) yield { kind: "lock", name };
 }
 
+/** Returns the part of a name that the caller knows, in lowercase. */
+const searched = (name: string, { namespace = "" }: Sees, length = name.length): string =>
+  name.slice(namespace.length, namespace.length + length).toLowerCase();
+
 /** Searches names and the descriptions of jobs. Names that begin with `text` come first. */
 export function findNames(
   state: ReadonlyState,
@@ -31,7 +35,7 @@ export function findNames(
   const first: Match[] = [];
   const later: Match[] = [];
   for (const { kind, name } of names(survey)) {
-    const at = name.toLowerCase().indexOf(wanted);
+    const at = searched(name, sees).indexOf(wanted);
     const found = at === 0 ? first : later;
     const isMatch =
       at >= 0 ||
@@ -39,7 +43,8 @@ export function findNames(
     if (!isMatch || found.length >= limit) continue;
     // A set that matches stands for all of its partitions.
     const set = kind === "lock" ? partitionOfLock(state, name)?.set : undefined;
-    if (set?.name.toLowerCase().includes(wanted) && sees({ kind, name: set.name })) continue;
+    if (set && searched(set.name, sees).includes(wanted) && sees({ kind, name: set.name }))
+      continue;
     if (sees({ kind, name })) found.push({ kind, name });
     if (first.length >= limit) break;
   }
@@ -48,12 +53,12 @@ export function findNames(
 
 /** Suggests existing names that are similar to an unknown name, closest first. */
 export function similarNames(survey: Survey, wrong: string, sees: Sees): Match[] {
-  const wanted = wrong.toLowerCase().slice(0, LONGEST_COMPARED);
+  const wanted = searched(wrong, sees, LONGEST_COMPARED);
   const best: { readonly match: Match; readonly far: number }[] = [];
   let bound = Math.max(2, Math.floor(wanted.length / 4));
   let compared = 0;
   for (const match of names(survey)) {
-    const name = match.name.slice(0, LONGEST_COMPARED).toLowerCase();
+    const name = searched(match.name, sees, LONGEST_COMPARED);
     const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name));
     const isAlike = compared < MAX_COMPARED && Math.abs(name.length - wanted.length) <= bound;
     // Names that the caller may not see must not count towards the limit on comparisons. Otherwise

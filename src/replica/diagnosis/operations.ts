@@ -107,8 +107,9 @@ export const find: Handler<"diagnosis.find"> = (call, { text, limit = DEFAULT_MA
     const sees = seenBy(call);
     const found = findNames(state, diagnosed, text, limit + 1, sees);
     const matches = found.slice(0, limit).map(one => ({ ...one, ...descriptionOf(state, one) }));
+    const name = (sees.namespace ?? "") + text;
     const hasRelatedKeys =
-      sees({ kind: "lock", name: text }) && findRelatedKeys(state, text, sees) !== undefined;
+      sees({ kind: "lock", name }) && findRelatedKeys(state, name, sees) !== undefined;
     return { matches, ...(hasRelatedKeys ? { hasRelatedKeys } : {}), more: found.length > limit };
   });
 

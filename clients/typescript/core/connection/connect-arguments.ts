@@ -65,7 +65,7 @@ function webSocketUrl(endpoint: string, hasTlsOptions: boolean): string {
   const parsed = parseEndpoint(endpoint, hasTlsOptions);
   if (parsed === null)
     throw invalid("endpoints", `URLs such as http://127.0.0.1:2379; "${endpoint}" is not valid`);
-  return `${parsed.isSecure ? "wss" : "ws"}://${parsed.authority}/v1/ws`;
+  return `${parsed.isSecure ? "wss" : "ws"}://${parsed.authority}${parsed.path}/v1/ws`;
 }
 
 /**

@@ -12,8 +12,12 @@ export type Finding = ResultOf<"diagnosis.list">["findings"][number];
 export type FindingCode = Finding["code"];
 export type Severity = Finding["severity"];
 
-/** Returns whether the caller may see the object with this kind and name. */
-export type Sees = (subject: { readonly kind: string; readonly name: string }) => boolean;
+export interface Sees {
+  /** Returns whether the caller may see the object with this kind and name. */
+  (subject: { readonly kind: string; readonly name: string }): boolean;
+  /** The prefix of the caller's namespace. Searches must ignore that part of each name. */
+  readonly namespace?: string;
+}
 
 /** All finding codes. Each code has a metric, even while there are no findings with that code. */
 export const FINDING_CODES: readonly FindingCode[] = [

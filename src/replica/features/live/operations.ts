@@ -17,6 +17,7 @@ import type { ConnectionResource } from "../../kernel/calls/connection-resources
 import { needing, type Operations } from "../../kernel/calls/operation.js";
 import { anyUser } from "../../kernel/permissions/operation-permissions.js";
 import { overloaded } from "../../kernel/results/failure.js";
+import { given } from "../../kernel/results/given.js";
 import { resultVersion } from "./result-version.js";
 
 type Read = ParamsOf<"live.next">["reads"][number];
@@ -117,10 +118,11 @@ class Live implements ConnectionResource {
    */
   #read({ operation, params }: Read, done: (outcome: Outcome) => void): void {
     const { connection, caller } = this.#call;
+    const context = { caller, ...given({ namespace: this.#call.context.namespace }) };
     const { limit = 0 } = (params ?? {}) as { readonly limit?: number };
     const paged = limit > MAX_PAGE ? { ...params, limit: MAX_PAGE } : params;
     const own = isOfNode(operation) ? paged : { consistency: "serializable", ...paged };
-    connection.call(operation, own as ParamsOf<OperationName>, { caller }, done);
+    connection.call(operation, own as ParamsOf<OperationName>, context, done);
   }
 
   #answered(answers: readonly Answer[], isOver: boolean): void {

@@ -293,7 +293,7 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
     const matching = locks.filter(
       ({ name, kind }) =>
         (names?.has(name) ?? name.startsWith(prefix)) &&
-        name.toLowerCase().includes(wanted) &&
+        name.slice(sees.namespace?.length).toLowerCase().includes(wanted) &&
         sees({ kind, name }),
     );
     const found: readonly ListItem[] =

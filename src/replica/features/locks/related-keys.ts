@@ -17,10 +17,11 @@ const MAX_LISTED = 10;
 const MAX_EXAMINED = 1_000;
 
 /** A directory is often typed with its slash, and etcd's v2 API stores the path `a` as `/a`. */
-function spellingsOf(name: string): string[] {
+function spellingsOf(fullName: string, { namespace = "" }: Sees): string[] {
+  const name = fullName.slice(namespace.length);
   const bare = name.endsWith("/") ? name.slice(0, -1) : name;
   const rooted = bare.startsWith("/") ? bare : `/${bare}`;
-  return [...new Set([name, bare, rooted])].filter(one => one !== "");
+  return [...new Set([name, bare, rooted])].filter(one => one !== "").map(one => namespace + one);
 }
 
 /**
@@ -34,7 +35,7 @@ export function findRelatedKeys(
 ): RelatedKeys | undefined {
   let exact: RelatedKeys["exact"];
   let sequenced: Sequenced | undefined;
-  const spellings = spellingsOf(name);
+  const spellings = spellingsOf(name, sees);
   for (const spelling of spellings) exact ??= exactKey(state, spelling, sees);
   // The line `NAME` includes the keys below `NAME//`, so that spelling shows more than `NAME/`.
   for (const spelling of name.endsWith("/") ? [...spellings.slice(1), name] : spellings)

@@ -35,7 +35,7 @@ import {
 import { identityOf } from "../../kernel/calls/identity.js";
 import { inLog, needing, type Operations } from "../../kernel/calls/operation.js";
 import { pageFor } from "../../kernel/calls/visibility.js";
-import { withSurvey } from "../../kernel/calls/with-survey.js";
+import { type AnyCall, withSurvey } from "../../kernel/calls/with-survey.js";
 import { clockDoubt } from "../../kernel/clock/doubt.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { seeing, seeingList } from "../../kernel/permissions/operation-permissions.js";
@@ -213,8 +213,6 @@ export const dropQueueKeys = writing<"queue.dropkeys">(
   ({ name }) => ({ kind: "queue.dropKeys", name }),
   result => (result.kind === "keysDropped" ? { dropped: result.count, more: result.more } : null),
 );
-
-type AnyCall = Pick<PendingCall<"queue.list">, "core" | "caller" | "fail">;
 
 /**
  * Calls `answer` with the workers of each queue, or with null if the caller did not ask for

@@ -8,7 +8,7 @@ import {
   permissionsOf,
   type Refusal,
 } from "../../../state/index.js";
-import type { Caller } from "../../coordinator/index.js";
+import type { CallContext, Caller } from "../../coordinator/index.js";
 import type { Sees } from "../../diagnosis/findings/finding.js";
 import type { ReplicaCore } from "../core.js";
 import { isFiltered, type Listing } from "../permissions/operation-permissions.js";
@@ -31,8 +31,21 @@ function limitsOf({ core, caller }: Asking): Permissions | Refusal | null {
   return isRefusal(permissions) || !permissions.hasAll ? permissions : null;
 }
 
+/** The subjects whose names have no prefix. */
+const OF_CLUSTER: ReadonlySet<string> = new Set(["cluster", "member", "user", "lease"]);
+
+/** A caller sees what it has a permission for, within its namespace. */
+export function seenBy(call: Asking & { readonly context: CallContext }): Sees {
+  const { namespace } = call.context;
+  const isPermitted = permittedTo(call);
+  if (namespace === undefined) return isPermitted;
+  const isInside = (name: string): boolean => name !== namespace && name.startsWith(namespace);
+  const sees: Sees = one => (OF_CLUSTER.has(one.kind) || isInside(one.name)) && isPermitted(one);
+  return Object.assign(sees, { namespace });
+}
+
 /** Members are visible to every user, as they are in `cluster.members`. */
-export function seenBy(call: Asking): Sees {
+function permittedTo(call: Asking): Sees {
   const permissions = limitsOf(call);
   if (permissions === null) return () => true;
   if (isRefusal(permissions)) return () => false;
@@ -53,7 +66,7 @@ export function seenBy(call: Asking): Sees {
 export function valueFor(call: Asking, record: KvRecord | undefined): string {
   if (record === undefined) return "";
   const isPublished = record.request?.extra.isPlainKey === false;
-  return isPublished || seenBy(call)({ kind: "key", name: record.key }) ? record.value : "";
+  return isPublished || permittedTo(call)({ kind: "key", name: record.key }) ? record.value : "";
 }
 
 /** Returns whether the list must omit the entries that the caller may not see. */

@@ -4,7 +4,7 @@ import type { Diagnosed } from "../../diagnosis/diagnosis.js";
 import { isFailure } from "../results/failure.js";
 import { type PendingCall, withState } from "./call.js";
 
-export type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "fail">;
+export type AnyCall = Pick<PendingCall<"diagnosis.list">, "core" | "caller" | "context" | "fail">;
 
 /** Runs `read` on this node's state, after the pending quick calls. */
 export const asLongRead = (call: AnyCall, read: () => void): void =>

@@ -66,7 +66,7 @@ function endpointsOf(urls: string, flags: ConnectionFlags): string[] {
     const text = given.trim().toLowerCase();
     if (text.includes("@")) throw invalid("the URL must not contain credentials; use --user");
     const endpoint = parseEndpoint(text);
-    if (endpoint === null || !URL.canParse(`http://${endpoint.authority}`))
+    if (endpoint?.path !== "" || !URL.canParse(`http://${endpoint.authority}`))
       throw invalid(`"${given}" is not a valid endpoint; use a URL such as http://10.0.0.1:2379`);
     const isSecure = text.includes("://") ? endpoint.isSecure : hasTls;
     return `${isSecure ? "https" : "http"}://${endpoint.authority}`;

@@ -45,11 +45,6 @@ export class LeaseKeys {
     }
   }
 
-  /** Returns the lease's keys in byte order. */
-  sorted(lease: string): string[] {
-    return this.#sortedIf(lease, () => true);
-  }
-
   /** Detaches all keys from the lease at once, and returns them in byte order. */
   takeAll(lease: string): string[] {
     const keys = this.sorted(lease);
@@ -62,10 +57,11 @@ export class LeaseKeys {
    * such keys, even if the lease has many keys in total.
    */
   requests(lease: string): string[] {
-    return this.#sortedIf(lease, key => mayBeRequest(key, lease));
+    return this.sorted(lease, key => mayBeRequest(key, lease));
   }
 
-  #sortedIf(lease: string, isWanted: (key: string) => boolean): string[] {
+  /** Returns the lease's keys in byte order. */
+  sorted(lease: string, isWanted: (key: string) => boolean = () => true): string[] {
     const keys = this.#keys.get(lease);
     if (keys === undefined) return [];
     if (typeof keys === "string") return isWanted(keys) ? [keys] : [];

@@ -33,12 +33,11 @@ export function listMutes(
 export function listExpectations(
   { expectations, limits }: ReadonlyState,
   kind: ExpectedKind,
-  after: string,
-  limit: number,
+  { prefix, after, limit }: Readonly<{ prefix: string; after: string; limit: number }>,
 ): { readonly found: readonly Expectation[]; readonly more: boolean } {
   return pageByName(
     expectations[kind],
-    ["", after, limit],
+    [prefix, after, limit],
     limits.maxRangeBytes,
     EXPECTATION_BYTES,
   );
