@@ -1,6 +1,6 @@
 /**
- * A namespace is a prefix of all names, which the path of an endpoint selects: `/ns/staging/billing`
- * stands for the prefix `staging/billing/`.
+ * A namespace is a prefix of all names, which the path of an endpoint selects. For example,
+ * `/ns/staging/billing` stands for the prefix `staging/billing/`.
  */
 
 export const NAMESPACE_PATH = "/ns/";

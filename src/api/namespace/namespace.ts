@@ -59,7 +59,7 @@ class Inward implements Visitor {
     if (span["prefix"] !== undefined || span["key"] !== undefined) return;
     span["prefix"] = this.#prefix;
     // A list without a prefix omits the names that the caller may not see, instead of failing.
-    if (isFilterable) span["onlyVisible"] ??= true;
+    if (isFilterable) span["isPrefixImplied"] = true;
   }
 }
 
@@ -102,11 +102,12 @@ class Outward implements Visitor {
     const names = new Set<string>();
     this.#findNames({
       text: (text, { role }) => {
-        if (role !== "prose" && text.length > this.#prefix.length) names.add(text);
+        // A message about a grant's key names its lock.
+        if (role !== "prose") names.add(text).add(text.slice(0, text.lastIndexOf("/")));
         return text;
       },
     });
-    return [...names];
+    return [...names].filter(name => name.length > this.#prefix.length);
   }
 }
 

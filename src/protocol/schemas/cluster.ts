@@ -1,14 +1,17 @@
 /** The status of a node and its cluster, and membership changes. */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { count, record } from "./fields.js";
+import { count, marked, record } from "./fields.js";
 
 const NodeId = Type.String({ pattern: "^[0-9a-f]+$", description: "A node's id: lowercase hex." });
-const NodeName = Type.String({
-  "x-holdfast": "text",
-  description:
-    "The name of the member. Empty if the member was added without a name and has not started yet.",
-});
+const NodeName = marked(
+  "plain",
+  Type.String({
+    "x-holdfast": "text",
+    description:
+      "The name of the member. Empty if the member was added without a name and has not started yet.",
+  }),
+);
 const Urls = Type.Array(Type.String());
 
 const Member = record({
@@ -101,12 +104,15 @@ const PeerUrls = Type.Array(
 
 export const ClusterAddParams = record({
   name: Type.Optional(
-    Type.String({
-      "x-holdfast": "text",
-      pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$",
-      description:
-        "The --name of the member: 1 to 63 letters, digits, dots, dashes or underscores. If omitted, the member is identified by its URLs and takes the name that it is started with.",
-    }),
+    marked(
+      "plain",
+      Type.String({
+        "x-holdfast": "text",
+        pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$",
+        description:
+          "The --name of the member: 1 to 63 letters, digits, dots, dashes or underscores. If omitted, the member is identified by its URLs and takes the name that it is started with.",
+      }),
+    ),
   ),
   peerUrls: PeerUrls,
   promote: Type.Optional(

@@ -5,7 +5,17 @@
  */
 import * as Type from "typebox";
 import { LIMITS } from "../limits.js";
-import { Consistency, count, flag, Key, LastKnown, record, remark, Token } from "./fields.js";
+import {
+  Consistency,
+  count,
+  flag,
+  Key,
+  LastKnown,
+  marked,
+  record,
+  remark,
+  Token,
+} from "./fields.js";
 import { Attempt, DESCRIBED, Job, Run, Slot } from "./job.js";
 
 const longText = (description: string, maxLength: number) =>
@@ -13,7 +23,10 @@ const longText = (description: string, maxLength: number) =>
 
 const OUTPUT = {
   command: Type.Optional(
-    longText("The command that the attempt ran, or its description.", LIMITS.commandBytes),
+    marked(
+      "plain",
+      longText("The command that the attempt ran, or its description.", LIMITS.commandBytes),
+    ),
   ),
   output: Type.Optional(
     longText(

@@ -1,6 +1,6 @@
 /** The last step of an upgrade, which changes the cluster's log format. */
 import * as Type from "typebox";
-import { count, flag, record } from "./fields.js";
+import { count, flag, marked, record } from "./fields.js";
 
 const Format = count("The log format that the cluster uses.");
 const OldestRelease = Type.String({
@@ -17,10 +17,13 @@ export const UpgradeStatusResult = record({
   members: Type.Array(
     record({
       id: Type.String(),
-      name: Type.String({
-        "x-holdfast": "text",
-        description: "The member's name, or its peer URL if it has no name yet.",
-      }),
+      name: marked(
+        "plain",
+        Type.String({
+          "x-holdfast": "text",
+          description: "The member's name, or its peer URL if it has no name yet.",
+        }),
+      ),
       standby: Type.Optional(flag("True for a standby. Otherwise absent.")),
       version: Type.Optional(
         Type.String({ description: "The member's release. Absent if it is unreachable." }),

@@ -41,6 +41,8 @@ const seeingAll = ({ prefix = "" }: { readonly prefix?: string }, permissions: P
 
 export interface Listing {
   readonly prefix?: string;
+  /** Set by the API if the caller gave no prefix, and `prefix` is that of its namespace. */
+  readonly isPrefixImplied?: boolean;
   readonly onlyVisible?: boolean;
   readonly orderBy?: string;
 }
@@ -49,8 +51,8 @@ export interface Listing {
  * An empty prefix is not the same as none: it asks for every name, and so lets a notifier find out
  * that it has lost a permission.
  */
-export const isFiltered = ({ prefix, onlyVisible }: Listing): boolean =>
-  onlyVisible ?? prefix === undefined;
+export const isFiltered = ({ prefix, isPrefixImplied, onlyVisible }: Listing): boolean =>
+  onlyVisible ?? isPrefixImplied ?? prefix === undefined;
 
 /** Any user may request a filtered list, which omits the entries that the user may not see. */
 export const seeingList = (list: Listing, permissions: Permissions): Refusal | null =>
