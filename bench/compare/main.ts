@@ -16,12 +16,14 @@ import { type Figures, table } from "./table.js";
 
 const USUAL = "lock-cycle/8,lock-cycle/256,hand-over/8,put/8,put/256";
 const USAGE = `Usage: npm run bench -- compare COMMIT [COMMIT] [--only ${USUAL}]
-         [--rounds 12] [--measure-ms 1000] [--warm-up-ms ${WARM_UP_MS}]
-One commit is compared with the build of this checkout.`;
+         [--rounds 12] [--measure-ms 1000] [--warm-up-ms ${WARM_UP_MS}] [--namespace NAME]
+One commit is compared with the build of this checkout. --namespace applies to the second build.`;
 
 interface Side {
   readonly build: Build;
   readonly cluster: Cluster;
+  /** The path of the driver's endpoints, which selects a namespace. */
+  readonly path: string;
 }
 
 async function leaderOf({ endpoints }: Cluster): Promise<number> {
@@ -69,12 +71,12 @@ async function measure(
   goDriver: string | undefined,
   { rounds, measureMs, warmUpMs }: Readonly<Record<"rounds" | "measureMs" | "warmUpMs", number>>,
 ): Promise<readonly (readonly Figures[])[]> {
-  const drivers = sides.map(({ build, cluster }) =>
+  const drivers = sides.map(({ build, cluster, path }) =>
     startDriver(
       goDriver !== undefined
         ? [goDriver]
         : [process.execPath, HOLDFAST_DRIVER, `--client=${build.client}`],
-      { ...workload, endpoints: cluster.endpoints },
+      { ...workload, endpoints: cluster.endpoints.map(url => url + path) },
     ),
   );
   const found: Figures[][] = sides.map(() => []);
@@ -100,12 +102,14 @@ function read() {
       rounds: { type: "string", default: "12" },
       "measure-ms": { type: "string", default: "1000" },
       "warm-up-ms": { type: "string", default: `${WARM_UP_MS}` },
+      namespace: { type: "string" },
     },
   });
   if (positionals.length < 1 || positionals.length > 2) throw new Error("name one commit or two");
   return {
     revisions: positionals,
     workloads: chosen(values.only),
+    path: values.namespace === undefined ? "" : `/ns/${values.namespace}`,
     times: {
       rounds: positive("rounds", values.rounds),
       measureMs: positive("measure-ms", values["measure-ms"]),
@@ -114,7 +118,7 @@ function read() {
   };
 }
 
-async function main({ revisions, workloads, times }: ReturnType<typeof read>): Promise<void> {
+async function main({ revisions, workloads, path, times }: ReturnType<typeof read>): Promise<void> {
   const folder = workFolder();
   const builds: Build[] = [];
   for (const revision of revisions) builds.push(await buildCommit(revision));
@@ -123,8 +127,10 @@ async function main({ revisions, workloads, times }: ReturnType<typeof read>): P
   const goDrivers = await buildDriversFor(workloads);
   const sides: Side[] = [];
   try {
-    for (const [at, build] of builds.entries())
-      sides.push({ build, cluster: await startHoldfast(join(folder, `data-${at}`), build.node) });
+    for (const [at, build] of builds.entries()) {
+      const cluster = await startHoldfast(join(folder, `data-${at}`), build.node);
+      sides.push({ build, cluster, path: at === 0 ? "" : path });
+    }
     for (const workload of workloads) {
       const found = await measure(workload, sides, goDrivers.get(workload.by), times);
       console.log(table(workload, names, found));
