@@ -140,6 +140,12 @@ export const ERRORS = {
     "name, workers",
   ),
   NO_SUCH_SET: refused(404, "The partition set does not exist.", "name"),
+  // Namespaces.
+  NAMESPACE_IN_USE: refused(
+    409,
+    "The namespace has held locks, running jobs, claimed items or workers of partition sets.",
+    "locks, runs, claims, workers",
+  ),
   // Work queues.
   NOT_CLAIMED: refused(
     409,

@@ -338,6 +338,11 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
   "sequence.list": [[{}, { prefix: "a", after: "b", limit: 5 }], [{ limit: 0 }]],
   "sequence.set": [[{ name: "s", nextNumber: 5 }], [{ name: "s", nextNumber: 0 }]],
   "sequence.drop": [[{ name: "s", nextNumber: 5 }], [{ name: "s" }]],
+  "namespace.inspect": [[{}], [{ prefix: "a/" }]],
+  "namespace.clear": [
+    [{}, { force: true, cursor: "0.0.0." }],
+    [{ force: "yes" }, { cursor: "" }],
+  ],
   "sequence.dropkeys": [
     [{ name: "s" }, { name: "s", by: "ana", why: "tests" }],
     [{}, { name: "" }],

@@ -40,6 +40,7 @@ const REPLICA: Order = [
   "features/recovery",
   "features/activity",
   "features/live",
+  "features/namespaces",
   "diagnosis/findings",
   "diagnosis/locks",
   "diagnosis/queues",
@@ -64,6 +65,7 @@ const STATE: Order = [
   "kernel/*",
   "core/*",
   ["features/queues/*", "features/jobs/*", "features/partitions", "features/diagnosis"],
+  "features/namespaces",
   "machine/*",
   ".",
 ];

@@ -166,8 +166,8 @@ export class Namespace {
     const walkParams = walkOf(declared.params);
     if (!outcome.ok) {
       // The details of the other operations, such as a member's `name`, have no prefix.
-      if (walkParams === null) return outcome;
-      const failure = this.#failure(outcome.failure, visitor => walkParams(params, visitor));
+      if (walkParams === null && !("needsNamespace" in declared)) return outcome;
+      const failure = this.#failure(outcome.failure, visitor => walkParams?.(params, visitor));
       return { ok: false, failure };
     }
     const walk = walkOf(declared.result);

@@ -14,6 +14,7 @@ import { JOB_REQUEST_OPERATIONS } from "./job-requests.js";
 import { KV_OPERATIONS } from "./kv.js";
 import { LEASE_OPERATIONS } from "./lease.js";
 import { LOCK_OPERATIONS } from "./lock.js";
+import { NAMESPACE_OPERATIONS } from "./namespace.js";
 import { PARTITION_OPERATIONS } from "./partition.js";
 import { QUEUE_OPERATIONS } from "./queue.js";
 import { QUEUE_ADMIN_OPERATIONS } from "./queue-admin.js";
@@ -44,6 +45,7 @@ export const OPERATIONS = {
   ...QUEUE_KEY_OPERATIONS,
   ...QUEUE_TENANT_OPERATIONS,
   ...SEQUENCE_OPERATIONS,
+  ...NAMESPACE_OPERATIONS,
   ...DIAGNOSIS_OPERATIONS,
   ...ACTIVITY_OPERATIONS,
   ...ADMIN_OPERATIONS,

@@ -14,6 +14,7 @@ import { LEASE_OPERATIONS } from "../../features/leases/operations.js";
 import { LIVE_OPERATIONS } from "../../features/live/operations.js";
 import { LOCK_OPERATIONS } from "../../features/locks/operations.js";
 import { CLUSTER_OPERATIONS } from "../../features/members/operations.js";
+import { NAMESPACE_OPERATIONS } from "../../features/namespaces/operations.js";
 import { PARTITION_OPERATIONS } from "../../features/partitions/operations.js";
 import { QUEUE_OPERATIONS } from "../../features/queues/operations.js";
 import { RECOVERY_OPERATIONS } from "../../features/recovery/operations.js";
@@ -33,6 +34,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Operation<Name> } =
   ...PARTITION_OPERATIONS,
   ...QUEUE_OPERATIONS,
   ...SEQUENCE_OPERATIONS,
+  ...NAMESPACE_OPERATIONS,
   ...CLUSTER_OPERATIONS,
   ...RECOVERY_OPERATIONS,
   ...ACCESS_OPERATIONS,

@@ -52,6 +52,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   laterMs = 0;
   /** Null unless the call is an expensive read. */
   expensive: ExpensiveCall | null = null;
+  /** What the audit log shows, if the parameters do not name the subject of the call. */
+  audited: object | null = null;
 
   constructor(
     core: ReplicaCore,
@@ -127,7 +129,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
     }
     this.#outcome = outcome;
     const { audit } = this.core;
-    audit.ended(this.operation, this.params, this.caller, outcome.ok ? null : outcome.failure);
+    const subject = this.audited ?? this.params;
+    audit.ended(this.operation, subject, this.caller, outcome.ok ? null : outcome.failure);
     // A connection without events is shared by many callers and has no order of responses. Its
     // small responses, such as those to keep-alives, skip the backlog of other callers. Its API may
     // encode in a promise callback, where the outbox cannot measure the time.
@@ -318,7 +321,7 @@ export function reading<Name extends OperationName>(
  */
 export function readInSteps<Name extends OperationName>(
   call: PendingCall<Name>,
-  steps: Generator<void, ResultOf<Name> | Refusal, undefined>,
+  steps: Generator<void, ResultOf<Name> | Refusal | Failure, undefined>,
 ): void {
   const { reads } = call.core;
   let unstarted: typeof steps | null = steps;
@@ -331,6 +334,7 @@ export function readInSteps<Name extends OperationName>(
     if (next === undefined) call.fail(stateReplaced());
     else if (next.done !== true) reads.readOwn(new Read(call, step, true));
     else if (isRefusal(next.value)) call.refuse(next.value);
+    else if (isFailure(next.value)) call.fail(next.value);
     else call.succeed(next.value);
   };
   call.onCancel = () => call.fail(cancelled());

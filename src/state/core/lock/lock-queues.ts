@@ -92,6 +92,15 @@ export class LockQueues {
     this.#claimed.scanBackward(runKey(job, 0), runKey(job, before), (_key, queue) => visit(queue));
   }
 
+  /** Counts the queues in [from, to), including the empty queues. */
+  count(from: string, to: string): number {
+    return this.#inOrder.count(from, to);
+  }
+
+  firstKey(from: string, to: string): string | undefined {
+    return this.#inOrder.firstKey(from, to);
+  }
+
   scan(from: string, to: string | null, visit: (queue: LockQueue) => boolean): void {
     this.#inOrder.scan(from, to, (_name, queue) => visit(queue));
   }

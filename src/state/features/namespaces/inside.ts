@@ -1,0 +1,71 @@
+/**
+ * Decides what belongs to a namespace. The state knows nothing of namespaces, so a namespace is
+ * given as its prefix, with the slash.
+ *
+ * An object outside can have the namespace's own name. With the prefix `a/`:
+ *
+ *     the lock `a`            has the keys `a/000…42`, or `a/LEASE` for an etcd client
+ *     the job `a`             claims a run with the lock `a/000…17`
+ *     the partition set `a`   has the locks `a/0`, `a/1` and so on
+ *
+ * These keys and locks have the prefix, but are outside.
+ */
+import { isDirectory } from "../../core/kv/directory.js";
+import type { KvRecord, SlotClaim } from "../../core/kv/record.js";
+import type { LockQueue } from "../../core/lock/lock-queue.js";
+import type { ReadonlyState } from "../../machine/replicated-state.js";
+import type { Mute } from "../diagnosis/mutes.js";
+import { claimsOf } from "../queues/read.js";
+
+export const namespaceOf = (prefix: string): string => prefix.slice(0, -1);
+
+/** `0` is the character after the slash. */
+export const namespaceEnd = (prefix: string): string => `${namespaceOf(prefix)}0`;
+
+/** Returns the run that the lock stands for, or null for an ordinary lock. */
+export function runOfLock({ kv }: ReadonlyState, queue: LockQueue | undefined): SlotClaim | null {
+  const first = queue?.keyAt(0);
+  return first === undefined ? null : (kv.get(first)?.request?.extra.claim ?? null);
+}
+
+export function isLockInside(state: ReadonlyState, prefix: string, name: string): boolean {
+  if (!name.startsWith(prefix)) return false;
+  const [own, rest] = [namespaceOf(prefix), name.slice(prefix.length)];
+  if (!/^\d+$/.test(rest)) return true;
+  const index = Number(rest);
+  if (`${index}` === rest && index < (state.partitions.get(own)?.count ?? 0)) return false;
+  return runOfLock(state, state.lockQueues.get(name))?.job !== own;
+}
+
+/** Includes the mutes that have expired. The number of mutes is small. */
+export const mutesInside = (state: ReadonlyState, prefix: string): Mute[] =>
+  state.mutes.values("", null).filter(({ subject, name }) => {
+    if (subject === "lock" || subject === "election") return isLockInside(state, prefix, name);
+    return subject !== "cluster" && subject !== "member" && name.startsWith(prefix);
+  });
+
+/**
+ * Whether deleting a lock request could change something outside. The deletion also ends the other
+ * parts of a multi-lock, and a lease that was created for the request.
+ */
+export function reachesOutside(state: ReadonlyState, prefix: string, record: KvRecord): boolean {
+  const locksOutside = (one: KvRecord): boolean =>
+    partsOf(state, one).some(({ request }) => !isLockInside(state, prefix, request?.name ?? ""));
+  if (locksOutside(record)) return true;
+  if (!partsOf(state, record).some(({ request }) => request?.ownsLease === true)) return false;
+
+  const { lease } = record;
+  const isOutside = (one: KvRecord): boolean =>
+    one.request === null ? !one.key.startsWith(prefix) || isDirectory(one) : locksOutside(one);
+  return (
+    state.leaseKeys.sorted(lease).some(key => isOutside(state.kv.get(key) as KvRecord)) ||
+    claimsOf(state, lease).some(({ queue }) => !queue.startsWith(prefix)) ||
+    state.partitions.joinedBy(lease).some(name => !name.startsWith(prefix))
+  );
+}
+
+/** Returns all requests of a multi-lock, or only the given request. */
+export function partsOf(state: ReadonlyState, record: KvRecord): readonly KvRecord[] {
+  const keys = state.multiLockKeysOf(record);
+  return keys.length === 0 ? [record] : keys.map(key => state.kv.get(key) as KvRecord);
+}
