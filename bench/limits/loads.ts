@@ -45,6 +45,8 @@ const post = (path: string, json: object): HttpRequest => ({
 });
 
 function nativeLoads(op: OperationName, one: Case<object>): Load[] {
+  const { namespace } = one.options;
+  const path = namespace === undefined ? "" : `/ns/${namespace}`;
   const webSocket = (encoding: "msgpack" | "json"): Load => ({
     ...one,
     call: op,
@@ -52,14 +54,15 @@ function nativeLoads(op: OperationName, one: Case<object>): Load[] {
     send: (world, target, amount, report) =>
       overWebSocket(
         encoding,
-        target,
+        { ...target, url: target.url + path },
         amount,
         n => ({ op, params: one.request(world, n) }),
         ({ error }) => report(error?.code ?? "ok"),
         () => report("closed"),
       ),
   });
-  const encode = (params: object): HttpRequest => post(`/v1/${op.replace(".", "/")}`, params);
+  const encode = (params: object): HttpRequest =>
+    post(`${path}/v1/${op.replace(".", "/")}`, params);
   return [
     webSocket("msgpack"),
     webSocket("json"),

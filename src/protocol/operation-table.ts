@@ -177,7 +177,7 @@ export const OPERATION_TABLE = {
   "sequence.drop":      write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "sequence.dropkeys":  write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
   "namespace.inspect":   read("get",      "prompt",   "quorum",  "search",    "user",   "quiet", "normal"),
-  "namespace.clear":    write("once",     "prompt",   "quorum",  "cheap",     "user",   "audit", "normal"),
+  "namespace.clear":    write("once",     "prompt",   "quorum",  "search",    "user",   "audit", "normal"),
   "diagnosis.list":      read("get",      "prompt",   "local",   "cheap",     "user",   "quiet", "normal"),
   "diagnosis.explain":   read("get",      "prompt",   "local",   "search",    "user",   "quiet", "normal"),
   "diagnosis.find":      read("get",      "prompt",   "local",   "search",    "user",   "quiet", "normal"),

@@ -21,9 +21,9 @@ const LOCAL = new Set(OPERATION_NAMES.filter(name => OPERATION_TABLE[name].needs
 
 /**
  * True for writes whose responses are not stored for deduplication. These writes change the
- * cluster's membership or access control, not its keyspace. A retry either executes the write again
- * or fails, even with a request id or Idempotency-Key. A client that lost the response must
- * therefore check the current state before it retries.
+ * cluster's membership or access control, or consist of many commands. A retry either executes the
+ * write again or fails, even with a request id or Idempotency-Key. A client that lost the response
+ * must therefore check the current state before it retries.
  */
 export const isDoneAnew = (name: OperationName): boolean => NOT_DEDUPLICATED.has(name);
 
@@ -79,7 +79,7 @@ export type ResultOf<Name extends OperationName> = OperationResults[Name];
 
 /**
  * The names of the fields that contain bytes. A field with one of these names contains bytes in
- * every operation.
+ * every operation, unless it is a number.
  *
  * In msgpack, such a field is either binary or a string that stands for its UTF-8 encoding. A
  * response uses a string if the bytes are valid UTF-8. In JSON, the field is either a string, or is

@@ -45,6 +45,8 @@ describe("the operations", () => {
       properties([params, result], (name, property) => {
         const isBytes = markOf(property) === "bytes";
         if (isBytes) names.add(name);
+        // The codecs leave numbers alone.
+        else if (property["type"] === "integer") return;
         else if ((BYTE_FIELDS as readonly string[]).includes(name) && !isText(property))
           other.push(name);
       });

@@ -18,6 +18,8 @@ export interface Options {
   readonly mayFail?: true;
   /** The request waits, so no response is expected. */
   readonly waits?: true;
+  /** The namespace in which the request is made. */
+  readonly namespace?: string;
   /** The caller is the user with the most permissions, instead of the administrator. */
   readonly asUser?: true;
   /** The cost is in the state and the preparation is slow, so only one transport is used. */

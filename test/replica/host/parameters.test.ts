@@ -22,6 +22,7 @@ const EXCEPTIONS: { readonly [Name in OperationName]?: Readonly<Record<string, s
   "recovery.update": { by: AUDITED, why: AUDITED },
   "lock.wait": { minRemainingMs: "It is read at the grant, by the code of lock.acquire." },
   "cluster.update": { standby: "Validation requires `true` exactly if peerUrls is absent." },
+  "namespace.clear": { force: "It is read only in a namespace." },
   "live.next": { "reads.params.*": "They are passed to operations that have their own test." },
 };
 

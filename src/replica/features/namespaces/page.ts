@@ -46,13 +46,11 @@ export class Page implements Pass, ConnectionResource {
   }
 
   run(work: Calls<Failure | null>): void {
-    const { core, connection } = this.#call;
-    connection.join(this);
+    this.#call.connection.join(this);
     this.#call.onCancel = () => {
       this.#isCancelled = true;
     };
-    const fail = (failure: Failure): void => this.#stop(failure);
-    linearizable({ core, fail }, () => this.#step(work, undefined), true);
+    linearizable(this.#reader, () => this.#step(work, undefined), true);
   }
 
   /** The result of a call in progress will not be delivered. */
@@ -77,8 +75,13 @@ export class Page implements Pass, ConnectionResource {
   }
 
   get #isAbandoned(): boolean {
-    const { connection, context } = this.#call;
-    return this.#isCancelled || connection.hasLeft || context.account?.isGone === true;
+    const { connection, expensive } = this.#call;
+    return this.#isCancelled || connection.hasLeft || expensive?.isAbandoned() === true;
+  }
+
+  get #reader() {
+    const { core, expensive } = this.#call;
+    return { core, expensive, fail: (failure: Failure): void => this.#stop(failure) };
   }
 
   get #isFull(): boolean {
@@ -87,7 +90,9 @@ export class Page implements Pass, ConnectionResource {
   }
 
   #make(work: Calls<Failure | null>, { operation, params, tolerated }: InnerCall): void {
-    const { connection, caller } = this.#call;
+    const { core, connection, caller, expensive } = this.#call;
+    // The next step waits for the client's turn again, so many pages cannot crowd out other clients.
+    if (expensive !== null) core.reads.expensive.release(expensive);
     connection.call(operation, params as ParamsOf<OperationName>, { caller }, outcome => {
       this.#hasChanged ||= outcome.ok;
       if (outcome.ok) this.#resume(work, outcome.result);
@@ -98,11 +103,9 @@ export class Page implements Pass, ConnectionResource {
 
   /** Each step is a long read, so other work takes priority, and no entry is half applied. */
   #resume(work: Calls<Failure | null>, result: unknown): void {
-    const { core } = this.#call;
-    const fail = (failure: Failure): void => this.#stop(failure);
     const step = (): void => this.#step(work, result);
-    if (core.gate.isReloading) fail(loading());
-    else withState({ core, fail }, { consistency: "serializable" }, step, true);
+    if (this.#call.core.gate.isReloading) this.#stop(loading());
+    else withState(this.#reader, { consistency: "serializable" }, step, true);
   }
 
   #stop(failure: Failure): void {

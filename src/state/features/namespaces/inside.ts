@@ -49,20 +49,28 @@ export const mutesInside = (state: ReadonlyState, prefix: string): Mute[] =>
  * parts of a multi-lock, and a lease that was created for the request.
  */
 export function reachesOutside(state: ReadonlyState, prefix: string, record: KvRecord): boolean {
-  const locksOutside = (one: KvRecord): boolean =>
-    partsOf(state, one).some(({ request }) => !isLockInside(state, prefix, request?.name ?? ""));
-  if (locksOutside(record)) return true;
-  if (!partsOf(state, record).some(({ request }) => request?.ownsLease === true)) return false;
+  const isOutsideLock = ({ request }: KvRecord): boolean =>
+    !isLockInside(state, prefix, request?.name ?? "");
+  if (partsOf(state, record).some(isOutsideLock)) return true;
+  if (!ownsLease(state, record)) return false;
 
   const { lease } = record;
+  // All parts of a multi-lock are on the same lease.
   const isOutside = (one: KvRecord): boolean =>
-    one.request === null ? !one.key.startsWith(prefix) || isDirectory(one) : locksOutside(one);
+    one.request === null ? !one.key.startsWith(prefix) || isDirectory(one) : isOutsideLock(one);
   return (
     state.leaseKeys.sorted(lease).some(key => isOutside(state.kv.get(key) as KvRecord)) ||
     claimsOf(state, lease).some(({ queue }) => !queue.startsWith(prefix)) ||
     state.partitions.joinedBy(lease).some(name => !name.startsWith(prefix))
   );
 }
+
+/** Roughly how many records {@link reachesOutside} examines. */
+export const reachWork = (state: ReadonlyState, record: KvRecord): number =>
+  ownsLease(state, record) ? state.leaseKeys.count(record.lease) : partsOf(state, record).length;
+
+const ownsLease = (state: ReadonlyState, record: KvRecord): boolean =>
+  partsOf(state, record).some(({ request }) => request?.ownsLease === true);
 
 /** Returns all requests of a multi-lock, or only the given request. */
 export function partsOf(state: ReadonlyState, record: KvRecord): readonly KvRecord[] {

@@ -10,6 +10,9 @@ import type { LockQueue } from "../../core/lock/lock-queue.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
 import { partsOf } from "./inside.js";
 
+/** Bounds the search. In a longer chain of waiting multi-locks, a waiter may be granted. */
+const MAX_CHAIN = 500;
+
 export interface LastRequests {
   readonly records: readonly KvRecord[];
   /** The queues that contain no request up to the revision once the records are deleted. */
@@ -36,13 +39,14 @@ export function lastRequests(
     const record = state.kv.get(lastKey(queue)) as KvRecord;
     const parts = partsOf(state, record);
     const blocking = parts.find(part => lastKey(queueOf(part)) !== part.key);
-    if (blocking !== undefined) {
+    if (blocking !== undefined && path.length < MAX_CHAIN) {
       path.push(queueOf(blocking));
       continue;
     }
     records.push(record);
     taken += parts.length;
     for (const one of parts.map(queueOf)) sizes.set(one, sizeOf(one) - 1);
+    if (blocking !== undefined) break;
     if (path.length > 1) path.pop();
   }
   return { records, emptied: [...sizes.keys()].filter(queue => sizeOf(queue) === 0) };

@@ -1,7 +1,6 @@
 /** Counts the objects of a namespace in steps, between which the state may change. */
 import type { ResultOf } from "holdfast-protocol";
 import type { Mutable } from "../../../base/mutable.js";
-import type { KvRecord } from "../../core/kv/record.js";
 import type { Steps } from "../../kernel/steps.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
 import type { QueueSettings } from "../queues/settings.js";
@@ -12,6 +11,7 @@ import {
   namespaceEnd,
   namespaceOf,
   reachesOutside,
+  reachWork,
   runOfLock,
 } from "./inside.js";
 
@@ -117,6 +117,10 @@ function* surveyKeys(state: ReadonlyState, prefix: string, survey: NamespaceSurv
   const end = namespaceEnd(prefix);
   let keys = kv.count(prefix, end) - (lockQueues.get(namespaceOf(prefix))?.size ?? 0);
   let examined = 0;
+  const isStepOver = (work: number): boolean => {
+    examined = examined >= NAMES_PER_STEP ? work : examined + work;
+    return examined >= NAMES_PER_STEP;
+  };
   for (let name = lockQueues.firstKey(prefix, end); name !== undefined; ) {
     const queue = lockQueues.get(name);
     const size = queue?.size ?? 0;
@@ -125,13 +129,13 @@ function* surveyKeys(state: ReadonlyState, prefix: string, survey: NamespaceSurv
       if (runOfLock(state, queue) === null) counts.locks++;
       else inUse.runs++;
       for (let at = 0; at < size; at++) {
-        const key = queue?.keyAt(at);
-        if (key !== undefined && reachesOutside(state, prefix, kv.get(key) as KvRecord))
-          survey.tiedLock ??= name;
-        if (++examined % NAMES_PER_STEP === 0) yield;
+        const record = kv.get(queue?.keyAt(at) ?? "");
+        if (record === undefined) break;
+        if (reachesOutside(state, prefix, record)) survey.tiedLock ??= name;
+        if (isStepOver(reachWork(state, record))) yield;
       }
     }
-    if (++examined % NAMES_PER_STEP === 0) yield;
+    if (isStepOver(1)) yield;
     name = lockQueues.firstKey(`${name}\0`, end);
   }
   inUse.locks = counts.locks;

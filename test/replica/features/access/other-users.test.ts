@@ -185,6 +185,8 @@ const UNRELATED: readonly OperationName[] = [
   ...(["cluster.add", "cluster.promote", "cluster.remove", "cluster.update"] as const),
   "cluster.transfer",
   "cluster.finalize",
+  // Its permissions are tested in ../namespaces, because it needs a namespace.
+  "namespace.clear",
 ];
 
 test("every operation that writes is tried", () => {

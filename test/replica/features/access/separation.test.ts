@@ -149,6 +149,7 @@ const CALLS: Partial<Record<OperationName, (known: Known) => object[]>> = {
   "diagnosis.mutes": () => [{}, { limit: 1 }],
   "client.list": () => [{}, { name: SHARED }, { search: "host" }],
   "live.next": () => [{ reads: [{ operation: "lock.list" }, { operation: "job.list" }] }],
+  "namespace.inspect": none,
   "activity.lock": named,
   "activity.queue": named,
   "cluster.status": none,
