@@ -91,7 +91,7 @@ export class Page implements Pass, ConnectionResource {
 
   #make(work: Calls<Failure | null>, { operation, params, tolerated }: InnerCall): void {
     const { core, connection, caller, expensive } = this.#call;
-    // The next step waits for the client's turn again, so many pages cannot crowd out other clients.
+    // The next step waits for its turn again, so many pages cannot crowd out other clients.
     if (expensive !== null) core.reads.expensive.release(expensive);
     connection.call(operation, params as ParamsOf<OperationName>, { caller }, outcome => {
       this.#hasChanged ||= outcome.ok;

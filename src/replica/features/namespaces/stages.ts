@@ -3,7 +3,7 @@
  * the order of the names. The stages are generators that yield the calls to make.
  *
  * A page can end at any `yield`. The next page starts the same object again, possibly on another
- * node, and knows only the position. Each stage therefore decides from the state what is left to do.
+ * node, and knows only the position. Each stage therefore reads from the state what is left.
  */
 import {
   type ErrorCode,

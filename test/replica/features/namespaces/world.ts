@@ -119,13 +119,25 @@ export class World extends Cluster {
     const { state } = this;
     const { workQueues: queues, jobs, slots, partitions } = state;
     const tables = {
-      ...{ kv: state.kv, lockSettings: state.lockSettings, mutes: state.mutes },
-      ...{ queues: queues.records, items: queues.items, dedupeKeys: queues.takenKeys },
-      ...{ tenants: queues.tenants.records, sets: partitions.sets, workers: partitions.workers },
-      ...{ sequences: state.sequences.records, sequenceKeys: state.sequenceKeys.records },
-      ...{ jobs: jobs.defined, gaps: jobs.gaps.all, attempts: jobs.attempts.all },
-      ...{ slotJobs: slots.jobs, closed: slots.closed, outputs: state.outputs.all },
-      ...{ descriptions: state.descriptions.all, reports: state.reports.all },
+      kv: state.kv,
+      lockSettings: state.lockSettings,
+      mutes: state.mutes,
+      queues: queues.records,
+      items: queues.items,
+      dedupeKeys: queues.takenKeys,
+      tenants: queues.tenants.records,
+      sets: partitions.sets,
+      workers: partitions.workers,
+      sequences: state.sequences.records,
+      sequenceKeys: state.sequenceKeys.records,
+      jobs: jobs.defined,
+      gaps: jobs.gaps.all,
+      attempts: jobs.attempts.all,
+      slotJobs: slots.jobs,
+      closed: slots.closed,
+      outputs: state.outputs.all,
+      descriptions: state.descriptions.all,
+      reports: state.reports.all,
       ...state.expectations,
     };
     return Object.fromEntries(
