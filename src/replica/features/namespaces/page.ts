@@ -75,10 +75,10 @@ export class Page implements Pass, ConnectionResource {
   }
 
   get #isAbandoned(): boolean {
-    const { connection, expensive } = this.#call;
-    return this.#isCancelled || connection.hasLeft || expensive?.isAbandoned() === true;
+    return this.#isCancelled || this.#call.connection.hasLeft;
   }
 
+  /** The queue of expensive reads fails a step whose HTTP client has disconnected. */
   get #reader() {
     const { core, expensive } = this.#call;
     return { core, expensive, fail: (failure: Failure): void => this.#stop(failure) };

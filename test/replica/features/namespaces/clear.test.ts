@@ -104,7 +104,8 @@ describe.each(Object.entries(USES))("with %s in use", (kind, use) => {
     const w = new World();
     const rest = begin(w);
     use(w, w.lease());
-    expect(() => w.clear(rest)).toThrow("NAMESPACE_IN_USE");
+    for (const params of [rest, { cursor: "0.0.0." }])
+      expect(() => w.clear(params)).toThrow("NAMESPACE_IN_USE");
     expect(w.inspect()).toMatchObject({ inUse, counts: { jobs: inUse.runs } });
   });
 });
@@ -209,6 +210,19 @@ describe("pages", () => {
     const add = () => addSequences(w, 101, `a/${round++}`);
     add();
     expect(() => w.clear({}, add)).toThrow("faster than they are deleted");
+  });
+
+  test("the pass fails if a sequence never rests", () => {
+    const w = new World();
+    const draw = () => w.client().call("sequence.next", { name: "a/n" });
+    w.result(draw());
+    const { connection } = w.own;
+    const call = connection.call.bind(connection);
+    connection.call = (operation, ...rest) => {
+      if (operation === "sequence.drop") draw();
+      return call(operation, ...rest);
+    };
+    expect(() => w.clear(FORCE)).toThrow("keeps allocating numbers of sequence n");
   });
 
   test("no cursor reaches outside", () => {
