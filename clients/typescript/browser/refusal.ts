@@ -3,6 +3,7 @@
  * is allowed, the response contains the node's error message. If the browser does not let the page
  * read the response, the node has rejected the page's origin.
  */
+import { unsupportedNamespace } from "../core/connection/endpoint-failures.js";
 
 /** The timeout is short because the failed handshake has already taken time. */
 const WITHIN_MS = 1000;
@@ -24,7 +25,7 @@ export async function whyRefused(webSocketUrl: string): Promise<string> {
   }
   try {
     const response = await request(url, "cors");
-    return messageOf((await response.json()) as ErrorResponse);
+    return messageOf((await response.json()) as ErrorResponse, url);
   } catch {
     return closedToThisPage(url);
   }
@@ -38,12 +39,13 @@ const request = (url: string, mode: RequestMode): Promise<Response> =>
     signal: AbortSignal.timeout(WITHIN_MS),
   });
 
-function messageOf({ error }: ErrorResponse): string {
+function messageOf({ error }: ErrorResponse, url: string): string {
   // `INVALID_REQUEST` is the node's normal response to a request without an upgrade header. The
   // request has therefore passed the node's other checks, which an upgrade request would pass too.
   if (error?.code === "INVALID_REQUEST")
     return "the node responds over HTTP, but the WebSocket failed";
-  return `${String(error?.code)}: ${String(error?.message)}`;
+  const { code, message } = error ?? {};
+  return unsupportedNamespace(url, code, message) ?? `${String(code)}: ${String(message)}`;
 }
 
 /**

@@ -23,6 +23,7 @@ import { parseDiscover } from "./connection/address-rules.js";
 import {
   connectArguments,
   type Endpoints,
+  namespaceIn,
   preferredAmong,
   shownToken,
   warnOfPlainText,
@@ -113,6 +114,7 @@ export function connectOver(
 }
 
 class ClientImpl implements Client {
+  readonly namespace: string;
   readonly kv: Kv;
   readonly leases: Leases;
   readonly cluster: Cluster;
@@ -143,6 +145,7 @@ class ClientImpl implements Client {
     if (!isTimeLimit(timeoutMs)) throw invalid("timeoutMs", "a number greater than 0");
     checkMetadata(options);
     if (token !== undefined && !usesDefaultEndpoints) warnOfPlainText(platform, urls);
+    this.namespace = namespaceIn(urls[0] ?? "");
     this.#usesDefaultEndpoints = usesDefaultEndpoints;
     this.#hasCredentials = token !== undefined;
     const times = leaseTimes(ttlMs, marginMs);

@@ -113,7 +113,7 @@ export interface Platform {
    * IDs come from `below`.
    */
   randomId?(): string;
-  /** Connects to `url` (`ws://host:port/v1/ws`). */
+  /** Connects to `url` (`ws://host:port/v1/ws`, or `ws://host:port/ns/NAME/v1/ws`). */
   dial(url: string, events: WireEvents): Wire;
   /** Resolves the name in a URL that a reconnect may dial. Never rejects. */
   readonly prepareDial?: ((url: string) => Promise<void>) | undefined;

@@ -65,8 +65,9 @@ export interface ConnectOptions {
    */
   readonly discover?: boolean | string | readonly string[];
   /**
-   * The endpoints that the client uses whenever it can, such as the nodes in its own zone.
-   * In Node, the default is `HOLDFAST_PREFERRED_ENDPOINTS`, unless the caller passes endpoints.
+   * The endpoints that the client uses whenever it can, such as the nodes in its own zone. They may
+   * omit the path of a namespace. In Node, the default is `HOLDFAST_PREFERRED_ENDPOINTS`, unless
+   * the caller passes endpoints.
    */
   readonly preferredEndpoints?: string | readonly string[];
   /**
@@ -154,6 +155,11 @@ export type ClientState = "connecting" | "ready" | "no-quorum" | "closed";
 
 /** A client with its own default session. */
 export interface Client extends Session {
+  /**
+   * The namespace that the path of the endpoints selects, such as `staging/billing`, or "" if they
+   * have no path. All names that the client takes and returns are relative to it.
+   */
+  readonly namespace: string;
   /** Creates a separate session, for work whose locks should be released or lost together. */
   session(options?: { readonly ttlMs?: number; readonly marginMs?: number }): Session;
   readonly kv: Kv;

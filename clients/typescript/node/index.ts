@@ -49,6 +49,7 @@ export interface ConnectOptions extends PlainOptions {
 
 /**
  * Creates a client for the cluster at `endpoints`, each given as `http://host:port` or `host:port`.
+ * A path, as in `http://host:port/ns/staging`, selects a namespace and must be the same for all.
  * The default is `HOLDFAST_ENDPOINTS`, or else a node on this machine. If no user or token is
  * given, credentials are read from `HOLDFAST_AUTH_TOKEN`, `HOLDFAST_AUTH_TOKEN_FILE`, or
  * `HOLDFAST_USER` and `HOLDFAST_PASSWORD`.

@@ -97,7 +97,7 @@ function dial(url: string, events: WireEvents, tls: Certificates, reusesFrames: 
     failure = own ?? nodeFailure ?? reasonOf(error);
   });
   socket.on("unexpected-response", (request, response) => {
-    void refusalOf(response).then(({ reason, refusal }) => {
+    void refusalOf(response, url).then(({ reason, refusal }) => {
       isRefused = true;
       request.destroy();
       events.onClose(reason, refusal);

@@ -1,5 +1,6 @@
 /** Explains why a connection could not be opened. */
 import type { IncomingMessage } from "node:http";
+import { unsupportedNamespace } from "../core/connection/endpoint-failures.js";
 import type { WireEvents } from "../core/index.js";
 
 type Refusal = NonNullable<Parameters<WireEvents["onClose"]>[1]>;
@@ -35,10 +36,11 @@ const PASSING = new Set([408, 425, 429]);
 /** Interprets the response of a server that did not accept the upgrade. Never rejects. */
 export async function refusalOf(
   response: IncomingMessage,
+  url: string,
 ): Promise<{ readonly reason: string; readonly refusal?: Refusal }> {
   const status = response.statusCode ?? 0;
   const error = errorIn(await textOf(response));
-  const reason = error === null ? answerOf(status) : messageOf(error);
+  const reason = error === null ? answerOf(status) : messageOf(error, url);
   if (status < 400 || status >= 500 || PASSING.has(status)) return { reason };
   const code = error?.code ?? "UNAVAILABLE";
   return { reason, refusal: { ...error, code, message: reason } };
@@ -67,11 +69,11 @@ function errorIn(text: string): Refusal | null {
   }
 }
 
-function messageOf({ code, message }: Refusal): string {
+function messageOf({ code, message }: Refusal, url: string): string {
   // The node received a plain HTTP request, which means that a proxy removed the upgrade headers.
   const hint =
     code === "INVALID_REQUEST" ? "; any proxy must forward the Upgrade and Connection headers" : "";
-  return `${String(message)}${hint}`;
+  return unsupportedNamespace(url, code, message) ?? `${String(message)}${hint}`;
 }
 
 const answerOf = (status: number): string =>

@@ -6,6 +6,7 @@
 import { parseEndpoint } from "holdfast-protocol";
 import { invalid, listFrom, switchOf } from "../arguments.js";
 import type { TlsFacts } from "../platform.js";
+import { originIn, pathIn } from "./connect-arguments.js";
 import {
   type Host,
   type HostPattern,
@@ -25,11 +26,14 @@ export interface Address {
   readonly isSecure: boolean;
 }
 
-/** Parses an endpoint or one of the client's WebSocket URLs. Returns null if it is invalid. */
-export function parseAddress(text: string): Address | null {
-  const bare = text.trim().toLowerCase();
-  const endpoint = parseEndpoint(bare.replace(/\/v1\/ws$/, ""));
-  if (endpoint === null) return null;
+/**
+ * Parses an endpoint or one of the client's WebSocket URLs, for a client whose endpoints have
+ * `path`. Returns null if the text is invalid or has another path.
+ */
+export function parseAddress(text: string, path = pathIn(text)): Address | null {
+  const bare = text.trim();
+  const endpoint = parseEndpoint(originIn(bare).toLowerCase());
+  if (endpoint === null || !["", path].includes(pathIn(bare))) return null;
   const { authority, isSecure } = endpoint;
   const colon = authority.lastIndexOf(":");
   const host = parseHost(authority.slice(0, colon));
@@ -37,7 +41,7 @@ export function parseAddress(text: string): Address | null {
   if (host === null || port === 0) return null;
   const scheme = isSecure ? "wss" : "ws";
   const key = `${scheme} ${host.text} ${port}`;
-  return { url: `${scheme}://${authority}/v1/ws`, key, host, isSecure };
+  return { url: `${scheme}://${authority}${path}/v1/ws`, key, host, isSecure };
 }
 
 const EXPECTED = "true, false, or hosts such as 10.0.0.0/24,*.db.example";
@@ -75,12 +79,13 @@ const LIST = "list the host in the discover option or HOLDFAST_DISCOVER";
 
 /**
  * Returns the address that `text` advertises, or the reason why the client must skip it. `via` is
- * the URL of the node that reported the address.
+ * the URL of the node that reported the address. Members advertise no namespace, so the address gets
+ * the path of the configured endpoints.
  *
  * @internal
  */
 export function judgeAddress(text: string, via: string, rules: AddressRules): Address | string {
-  const address = parseAddress(text);
+  const address = parseAddress(text, pathIn(rules.configured[0] ?? ""));
   if (address === null) return `it is not a valid URL; ${ADVERTISE}`;
   const { host, key, isSecure } = address;
   const configured = rules.configured.flatMap(url => parseAddress(url) ?? []);

@@ -1,6 +1,6 @@
 /** Parses the arguments of `connect` into WebSocket URLs and credentials. */
 
-import { parseEndpoint, withoutInvisible } from "holdfast-protocol";
+import { NAMESPACE_PATH, parseEndpoint, pathProblem, withoutInvisible } from "holdfast-protocol";
 import { checkText, invalid, listFrom } from "../arguments.js";
 import type { Platform } from "../platform.js";
 import type { ConnectOptions } from "../types.js";
@@ -31,25 +31,48 @@ export function connectArguments<Options extends { readonly endpoints?: Endpoint
 }
 
 /**
- * Accepts `http://host:port`, `https://host:port` or `host:port`. Several endpoints can be given as
- * an array or a comma-separated string. Throws `INVALID_PARAMETER`, naming the invalid endpoint.
+ * Accepts `http://host:port`, `https://host:port` or `host:port`, each with an optional namespace.
+ * Several endpoints can be given as an array or a comma-separated string. Throws
+ * `INVALID_PARAMETER`, naming the invalid endpoint.
  */
 export function webSocketUrls(endpoints: Endpoints, hasTlsOptions = false): readonly string[] {
   const list = splitEndpoints("endpoints", endpoints);
   if (list.length === 0)
     throw invalid("endpoints", "at least one URL, such as http://127.0.0.1:2379");
-  return list.map(endpoint => webSocketUrl(endpoint, hasTlsOptions));
+  const urls = list.map(endpoint => webSocketUrl(endpoint, hasTlsOptions));
+  // After a failover to another namespace, the client's locks would exclude nobody.
+  const other = urls.findIndex(url => pathIn(url) !== pathIn(urls[0] ?? ""));
+  if (other < 0) return urls;
+  const differing = `"${list[0]}" and "${list[other]}" have different paths`;
+  throw invalid("endpoints", `in the same namespace; ${differing}`);
 }
 
-/** Returns the indexes in `urls` of the preferred endpoints. Throws `INVALID_PARAMETER`. */
+const URL_PARTS = /^((?:[a-z]+:\/\/)?[^/]*)(.*?)(?:\/v1\/ws|\/)?$/is;
+
+/** Returns the scheme, host and port of an endpoint or a WebSocket URL. */
+export const originIn = (url: string): string => url.replace(URL_PARTS, "$1");
+
+/** Returns the path that selects a namespace, such as `/ns/staging`, or "" if there is none. */
+export const pathIn = (url: string): string => url.replace(URL_PARTS, "$2");
+
+export const namespaceIn = (url: string): string => pathIn(url).slice(NAMESPACE_PATH.length);
+
+/**
+ * Returns the indexes in `urls` of the preferred endpoints, which may omit the path. Throws
+ * `INVALID_PARAMETER`.
+ */
 export function preferredAmong(
   urls: readonly string[],
   preferred: Endpoints = [],
   hasTlsOptions = false,
 ): readonly number[] {
   return splitEndpoints("preferredEndpoints", preferred).map(endpoint => {
-    const wanted = webSocketUrl(endpoint, hasTlsOptions).toLowerCase();
-    const at = urls.findIndex(url => url.toLowerCase() === wanted);
+    const wanted = webSocketUrl(endpoint, hasTlsOptions);
+    const at = urls.findIndex(
+      url =>
+        originIn(url).toLowerCase() === originIn(wanted).toLowerCase() &&
+        ["", pathIn(url)].includes(pathIn(wanted)),
+    );
     if (at < 0) throw invalid("preferredEndpoints", `among the endpoints; "${endpoint}" is not`);
     return at;
   });
@@ -63,8 +86,11 @@ const splitEndpoints = (parameter: string, endpoints: Endpoints): string[] =>
 
 function webSocketUrl(endpoint: string, hasTlsOptions: boolean): string {
   const parsed = parseEndpoint(endpoint, hasTlsOptions);
-  if (parsed === null)
-    throw invalid("endpoints", `URLs such as http://127.0.0.1:2379; "${endpoint}" is not valid`);
+  if (parsed === null) {
+    const problem = pathProblem(endpoint);
+    const why = `"${endpoint}" is not valid${problem === null ? "" : `: ${problem}`}`;
+    throw invalid("endpoints", `URLs such as http://127.0.0.1:2379; ${why}`);
+  }
   return `${parsed.isSecure ? "wss" : "ws"}://${parsed.authority}${parsed.path}/v1/ws`;
 }
 
@@ -89,8 +115,8 @@ export function warnOfPlainText(platform: Platform, urls: readonly string[]): vo
 export function endpointAmong(urls: readonly string[], clientUrls: unknown): number {
   if (!Array.isArray(clientUrls)) return -1;
   const texts = clientUrls.filter(url => typeof url === "string");
-  const addresses = texts.map(url => url.replace(/^http/, "ws").replace(/\/?$/, "/v1/ws"));
-  return urls.findIndex(url => addresses.includes(url));
+  const addresses = texts.map(url => originIn(url).replace(/^http/, "ws"));
+  return urls.findIndex(url => addresses.includes(originIn(url)));
 }
 
 type Token = NonNullable<ConnectOptions["token"]>;
