@@ -12,13 +12,16 @@ import { type Pending, ScriptedCluster, wireError } from "./scripted-node.js";
 export interface Scenario {
   readonly name: string;
   readonly why: string;
+  readonly namespace?: string;
   readonly nodes?: number;
+  readonly endpoints?: number;
   readonly startsAtFollower?: boolean;
   readonly startsSilent?: boolean;
   readonly unlinked?: boolean;
   readonly paceMs?: number;
   readonly tooOld?: boolean;
   readonly prefers?: number;
+  readonly prefersWithoutPath?: boolean;
   readonly omitsScheme?: boolean;
   readonly storesKeys?: boolean;
   readonly answersCancels?: boolean;
@@ -31,6 +34,11 @@ export interface Scenario {
 const PATIENCE_MS = 30_000;
 const LOOK_EVERY_MS = 10;
 const NO_LEADER = { leader: undefined, serving: false };
+/** The error with which a node of 0.12.0 rejects a handshake in a namespace. */
+const UNKNOWN_PATH = {
+  ...wireError("INVALID_REQUEST"),
+  message: "this path does not accept WebSockets; use /v1/ws or a path of etcd's API",
+};
 
 const pause = (ms: number): Promise<void> => new Promise(resolve => setTimeout(resolve, ms));
 
@@ -80,7 +88,8 @@ export class Player {
     admit: step => this.#admit(step),
     reject: ({ reject, nodes }) => {
       this.#cluster.rejectingNodes = Array.isArray(nodes) ? nodes.map(String) : null;
-      this.#cluster.rejectsWith = Number(reject);
+      this.#cluster.rejectsWith = reject === "namespace" ? 400 : Number(reject);
+      this.#cluster.rejection = reject === "namespace" ? UNKNOWN_PATH : null;
     },
     rejected: async ({ rejected }) => {
       await this.#until("rejected handshakes", () => this.#cluster.rejected >= Number(rejected));
@@ -173,6 +182,7 @@ export class Player {
     patience?: Patience,
   ): Promise<void> {
     const cluster = await ScriptedCluster.start(scenario.nodes ?? 1);
+    if (scenario.namespace !== undefined) cluster.path = `/ns/${scenario.namespace}`;
     cluster.startsAtFollower = scenario.startsAtFollower === true;
     for (const node of cluster.nodes) node.isSilent = scenario.startsSilent === true;
     cluster.isUnlinked = scenario.unlinked === true;
@@ -191,19 +201,19 @@ export class Player {
   }
 
   async #play(patience?: Patience): Promise<void> {
-    const { client = {}, hold = [], steps, prefers } = this.#scenario;
+    const { client = {}, hold = [], steps, prefers, prefersWithoutPath } = this.#scenario;
+    const { endpoints, nodes } = this.#cluster;
+    const preferable = prefersWithoutPath === true ? nodes.map(({ url }) => url) : endpoints;
     for (const op of hold) this.#cluster.held.add(op);
     const { token, ...options } = client as { readonly token?: string };
     if (token !== undefined) this.#writeToken(token);
     this.#driver.send({
       do: "connect",
       as: this.#prefix,
-      endpoints: this.#cluster.endpoints.map(url =>
-        this.#scenario.omitsScheme === true ? new URL(url).host : url,
-      ),
-      ...(prefers === undefined
-        ? {}
-        : { preferredEndpoints: [this.#cluster.endpoints[prefers - 1]] }),
+      endpoints: endpoints
+        .slice(0, this.#scenario.endpoints)
+        .map(url => (this.#scenario.omitsScheme === true ? url.replace("http://", "") : url)),
+      ...(prefers === undefined ? {} : { preferredEndpoints: [preferable[prefers - 1]] }),
       ...options,
       ...(token === undefined ? {} : { tokenFile: this.#tokenFile }),
     });
@@ -367,8 +377,9 @@ export class Player {
       throw new Error(`the call succeeded unexpectedly: ${JSON.stringify(told.ok)}`);
     if (error !== undefined) expectEqual("the error code", failure.code, error);
     if (outcome !== undefined) expectEqual("the outcome", failure.outcome, outcome);
-    if (mentions !== undefined && !String(failure.message).includes(String(mentions)))
-      throw new Error(`the message does not mention "${mentions}": ${failure.message}`);
+    for (const part of [mentions ?? []].flat())
+      if (!String(failure.message).includes(String(part)))
+        throw new Error(`the message does not mention "${part}": ${failure.message}`);
   }
 
   /**

@@ -2,7 +2,7 @@
  * Scripted nodes with real WebSocket endpoints. They respond like a healthy cluster, except that
  * the scenario supplies the responses to operations that it holds back.
  */
-import { createServer, type Server } from "node:http";
+import { createServer, type IncomingMessage, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { Packr } from "msgpackr/pack";
@@ -10,6 +10,9 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { type Fields, healthyAnswer } from "./healthy-answer.js";
 import { ScriptedKeys } from "./scripted-keys.js";
 import { isWrite, WireRules } from "./wire-rules.js";
+
+const CLUSTER_ID = "c1";
+const JSON_BODY = { "Content-Type": "application/json" };
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, int64AsType: "number" });
 
@@ -107,6 +110,8 @@ export class Connection {
 
 /** The state that all nodes of a scripted cluster share. */
 export class ScriptedCluster {
+  /** The path of the namespace, which every handshake must have, or "". */
+  path = "";
   readonly nodes: ScriptedNode[] = [];
   readonly pending: Pending[] = [];
   /** Every request, including those that were not held back. */
@@ -152,6 +157,8 @@ export class ScriptedCluster {
   probes = 0;
   /** The HTTP status with which WebSocket handshakes are rejected, or 0 if they are accepted. */
   rejectsWith = 0;
+  /** The error in the body of a rejection, or null for a body that is not from a Holdfast node. */
+  rejection: Fields | null = null;
   /** The IDs of the nodes that reject handshakes, or null for all nodes. */
   rejectingNodes: readonly string[] | null = null;
   /** The number of handshakes that were rejected. */
@@ -169,7 +176,13 @@ export class ScriptedCluster {
   }
 
   get endpoints(): string[] {
-    return this.nodes.map(node => node.url);
+    return this.nodes.map(node => node.url + this.path);
+  }
+
+  /** Fails the scenario if a request would leave the client's namespace. */
+  checkPath({ url }: IncomingMessage): void {
+    const expected = `${this.path}/v1/ws`;
+    if (url !== expected) this.rules.violated(`the client requested ${url}, not ${expected}`);
   }
 
   /** The connection that is in use. Candidates for its replacement only carry keep-alives. */
@@ -270,9 +283,15 @@ export class ScriptedCluster {
   #healthy({ op, params, connection }: Pending, token: unknown): Fields {
     const { node } = connection;
     if (op === "cluster.status") {
-      const members = this.nodes.map(({ id, url }) => ({ id, name: `n${id}`, clientUrls: [url] }));
+      const members = this.nodes.map(({ id, url }) => ({
+        id,
+        name: `n${id}`,
+        role: "voter",
+        clientUrls: [url],
+      }));
       const state = this.isServing && connection.isServing ? "ready" : "no-quorum";
-      return { state, nodeId: node.id, leader: (this.leader ?? node).id, members };
+      const { clusterId = CLUSTER_ID } = { ...this.welcome, ...node.welcome };
+      return { state, clusterId, nodeId: node.id, leader: (this.leader ?? node).id, members };
     }
     const ok = healthyAnswer(op, { ...params, token }, () => ++this.#revision);
     if (op !== "lease.keepalive") return ok;
@@ -314,13 +333,16 @@ export class ScriptedNode {
     const webSockets = new WebSocketServer({
       server,
       verifyClient: ({ req }, accept) => {
+        cluster.checkPath(req);
         cluster.dialledAtMs.push(performance.now());
         const isExempt = cluster.rejectingNodes?.includes(this.id) === false;
         if (cluster.stalls > 0) cluster.stall(req.socket, () => accept(true));
         else if (cluster.rejectsWith === 0 || isExempt) accept(true);
         else {
           cluster.rejected += 1;
-          accept(false, cluster.rejectsWith);
+          const { rejectsWith: status, rejection: error } = cluster;
+          if (error === null) accept(false, status);
+          else accept(false, status, JSON.stringify({ error }), JSON_BODY);
         }
       },
       handleProtocols: asked => [...asked].find(name => name.startsWith("holdfast.v1.")) ?? false,
@@ -329,7 +351,10 @@ export class ScriptedNode {
   }
 
   static async start(cluster: ScriptedCluster, index: number): Promise<ScriptedNode> {
-    const server = createServer((_request, response) => response.writeHead(404).end());
+    const server = createServer((request, response) => {
+      cluster.checkPath(request);
+      response.writeHead(404).end();
+    });
     await new Promise<void>(resolve => server.listen(0, "127.0.0.1", resolve));
     return new ScriptedNode(cluster, index, server);
   }
@@ -374,8 +399,15 @@ export class ScriptedNode {
   #welcomeOf(connection: Connection, leases: readonly Fields[]): Fields {
     const cluster = this.#cluster;
     const { id: leader, url } = cluster.leader ?? this;
-    const known = { v: 1, clusterId: "c1", nodeId: this.id, leader, leaderUrls: [url], leases };
-    const linked = cluster.isUnlinked ? {} : { linkedUrls: cluster.endpoints };
+    const known = {
+      v: 1,
+      clusterId: CLUSTER_ID,
+      nodeId: this.id,
+      leader,
+      leaderUrls: [url],
+      leases,
+    };
+    const linked = cluster.isUnlinked ? {} : { linkedUrls: cluster.nodes.map(node => node.url) };
     const stated = { ...cluster.paceOf(connection), ...cluster.welcome, ...this.welcome };
     return { ...known, ...linked, features: ["itemLabels"], limits: {}, ...stated };
   }

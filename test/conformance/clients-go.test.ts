@@ -11,4 +11,4 @@ const DRIVER = join(ROOT, "node_modules/.cache/holdfast-go/conformance");
 const build = ["-C", "clients/go", "build", "-o", DRIVER, "./internal/conformance"];
 await runOrThrow([pathOf("go"), ...build], { env: GO_BUILD });
 
-describeClient("Go", [DRIVER], ["barrier", "latch"]);
+describeClient("Go", [DRIVER], ["barrier", "discover", "latch"]);

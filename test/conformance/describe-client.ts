@@ -2,6 +2,7 @@
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { Driver } from "../../clients/conformance/driver.js";
 import { Player, type Scenario } from "../../clients/conformance/scenario.js";
+import { variations } from "../effort.js";
 import { inLanes, SCENARIOS } from "./suite.js";
 
 const LANES = 12;
@@ -16,14 +17,29 @@ const WARM_UP: Scenario = {
 /** Selects the scenarios whose names contain this text. */
 const only = process.env.CONFORMANCE_SCENARIO ?? "";
 
-/** `command` starts the client's driver. `absent` lists the commands of features that it lacks. */
+/** A brief run repeats only every 25th scenario in a namespace, beside namespaces.yaml. */
+const REPEATED = variations(
+  SCENARIOS.filter(({ namespace }) => namespace === undefined),
+  25,
+).map(one => ({ ...one, namespace: "Team-A/ci_7.x" }));
+
+const ALL = [...SCENARIOS, ...REPEATED].map(one =>
+  one.namespace === undefined ? one : { ...one, name: `in a namespace, ${one.name}` },
+);
+
+/**
+ * `command` starts the client's driver. `absent` lists the commands and options of features that the
+ * client lacks.
+ */
 export function describeClient(
   language: string,
   command: readonly string[],
   absent: readonly unknown[] = [],
 ): void {
-  const scenarios = SCENARIOS.filter(
-    ({ name, steps }) => name.includes(only) && !steps.some(step => absent.includes(step.do)),
+  const scenarios = ALL.filter(
+    ({ name, client = {}, steps }) =>
+      name.includes(only) &&
+      ![...Object.keys(client), ...steps.map(step => step.do)].some(one => absent.includes(one)),
   );
   describe(`the client for ${language}`, () => {
     let outcomes = new Map<Scenario, Promise<Error | null>>();
