@@ -12,6 +12,7 @@ import {
   type Wire,
   type WireEvents,
 } from "holdfast-client";
+import { NAMESPACE_PATH } from "holdfast-protocol";
 import { decodeMsgpack, encodeMsgpack } from "../api/websocket/msgpack.js";
 import type { Connection } from "../base/network.js";
 import { randomStream } from "../base/random.js";
@@ -55,13 +56,19 @@ export class TestClient {
   /** The delays of the client itself, for which the clock must run. */
   readonly #delays = new Set<unknown>();
 
-  constructor(name: string, environment: ClientEnvironment, options: ConnectOptions) {
+  constructor(
+    name: string,
+    environment: ClientEnvironment,
+    { namespace, ...options }: ConnectOptions & { readonly namespace?: string },
+  ) {
     const { loop, driver, nodes } = environment;
     this.#name = name;
     this.#environment = environment;
     this.#traffic = new Traffic((options.timeoutMs ?? TIMEOUT_MS) + SLACK_MS);
     this.process = new Process(loop, () => driver.ran());
-    this.client = connectOver(this.#platform(), nodes.map(clientUrl), options);
+    const path = namespace ? NAMESPACE_PATH + namespace : "";
+    const endpoints = nodes.map(node => clientUrl(node) + path);
+    this.client = connectOver(this.#platform(), endpoints, options);
   }
 
   /**

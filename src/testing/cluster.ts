@@ -27,8 +27,11 @@ export interface TestClusterOptions {
 export interface TestCluster extends AsyncDisposable {
   /** The virtual time that has passed since the cluster became ready, in milliseconds. */
   readonly nowMs: number;
-  /** Creates a real client that uses an in-memory connection and the cluster's clock. */
-  connect(options?: ConnectOptions): Client;
+  /**
+   * Creates a real client that uses an in-memory connection and the cluster's clock. `namespace`,
+   * such as `staging/billing`, takes the place of the path of a real client's endpoints.
+   */
+  connect(options?: ConnectOptions & { readonly namespace?: string }): Client;
   /**
    * Advances the clock by `ms`. Resolves after all events within that time have run, including the
    * promise callbacks that they trigger. Concurrent calls share one clock, so their durations
@@ -94,6 +97,7 @@ class Cluster implements TestCluster {
   readonly #hint = new Hint();
   readonly #nodes: readonly TestNode[];
   readonly #clients = new Map<Client, TestClient>();
+  readonly #namespaces = new Map<string, string>();
   #beganMs = 0;
   /** Serialises calls to `dropLeader`. */
   #dropping: Promise<void> = Promise.resolve();
@@ -112,6 +116,7 @@ class Cluster implements TestCluster {
       network: this.#network,
       seed,
       names,
+      namespaces: this.#namespaces,
       giveWayNeedsEvidence,
       onFatal: (message: string) => {
         throw new Error(message);
@@ -130,7 +135,7 @@ class Cluster implements TestCluster {
     return this.#loop.monotonicMs() - this.#beganMs;
   }
 
-  connect(options: ConnectOptions = {}): Client {
+  connect(options: ConnectOptions & { readonly namespace?: string } = {}): Client {
     if (this.#closing !== null) throw closedError();
     const environment = {
       loop: this.#loop,
@@ -139,7 +144,9 @@ class Cluster implements TestCluster {
       seed: this.#seed,
       nodes: this.#nodes.map(({ name }) => name),
     };
-    const made = new TestClient(`c${this.#clients.size + 1}`, environment, options);
+    const host = `c${this.#clients.size + 1}`;
+    const made = new TestClient(host, environment, options);
+    this.#namespaces.set(host, made.client.namespace);
     this.#clients.set(made.client, made);
     return made.client;
   }

@@ -7,6 +7,7 @@ import { NO_CLUSTER_ID } from "holdfast-protocol";
 import { FieldCodec } from "../api/calls/byte-strings.js";
 import { checkedOperations, type Operations } from "../api/calls/validation.js";
 import { API_LIMITS } from "../api/limits.js";
+import { Namespace } from "../api/namespace/namespace.js";
 import { FairCalls } from "../api/overload/calls.js";
 import { decodeMsgpack, encodeMsgpack } from "../api/websocket/msgpack.js";
 import { FrameSession, type SessionContext } from "../api/websocket/session.js";
@@ -46,6 +47,8 @@ export interface NodeEnvironment {
   readonly seed: number;
   /** The names of all members, including this node. */
   readonly names: readonly string[];
+  /** The namespace of each client's host. These connections have no handshake with a path. */
+  readonly namespaces?: ReadonlyMap<string, string>;
   readonly giveWayNeedsEvidence?: boolean;
   readonly timing?: ElectionTiming;
   /** Returns the time that this node's next sync takes. Other disk operations take no time. */
@@ -122,10 +125,11 @@ export class TestNode {
     replica.start(failure => {
       if (failure !== null) this.#failed(process, failure);
     });
+    const { namespaces } = this.#environment;
     const sessions = sessionContext(process, replica.coordinator);
     network.host(this.name).listen(
       { host: this.name, port: CLIENT_PORT },
-      connection => accept(connection, sessions),
+      connection => accept(connection, sessions, namespaces?.get(connection.remote.host)),
       () => {},
     );
   }
@@ -202,7 +206,7 @@ function sessionContext(process: Process, coordinator: Coordinator): SessionCont
   };
 }
 
-function accept(connection: Connection, context: SessionContext): void {
+function accept(connection: Connection, context: SessionContext, namespace = ""): void {
   // A real node rejects the handshake until it knows its cluster's ID.
   if (context.coordinator.status().clusterId === NO_CLUSTER_ID) {
     connection.start({ received: () => {}, drained: () => {}, closed: () => {} });
@@ -213,6 +217,7 @@ function accept(connection: Connection, context: SessionContext): void {
     send: messages => void connection.write([encodeMsgpack(messages)]),
     bufferedBytes: () => connection.bufferedBytes,
     close: () => connection.close(),
+    namespace: namespace === "" ? null : new Namespace(namespace),
   });
   connection.start({
     // Each chunk is one complete frame, because this network delivers data exactly as it was
