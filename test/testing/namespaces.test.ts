@@ -40,3 +40,23 @@ test("recipes, jobs and partitions see relative names, and stay inside", async (
   const { records } = await root.call("kv.range", { prefix: "" });
   expect(records.filter(({ key }) => !String(key).startsWith("CI/run-1/"))).toEqual([]);
 });
+
+test("clearing stops at a held lock unless it is forced, and never accepts the root", async () => {
+  const { root, hf } = await withClients();
+  await root.kv.put("CI/run-10/a", "outside");
+  await hf.kv.put("a", "inside");
+  await hf.queue("mail").push("hello");
+  const held = await hf.lock("report").acquire();
+  await expect(hf.clearNamespace()).rejects.toMatchObject({
+    code: "NAMESPACE_IN_USE",
+    details: { locks: 1 },
+  });
+  await expect(root.clearNamespace({ force: true })).rejects.toMatchObject({
+    code: "INVALID_PARAMETER",
+  });
+  const deleted = await hf.clearNamespace({ force: true });
+  expect(deleted).toMatchObject({ keys: 1, locks: 1, queues: 1, items: 1, jobs: 0 });
+  const { records } = await root.call("kv.range", { prefix: "" });
+  expect(records.map(({ key }) => key)).toEqual(["CI/run-10/a"]);
+  expect(held.signal.aborted).toBe(true);
+});

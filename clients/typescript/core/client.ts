@@ -16,6 +16,7 @@ import {
   unknownOption,
 } from "./arguments.js";
 import { bound, boundSource } from "./base/scope.js";
+import { clearNamespace } from "./clear-namespace.js";
 import { ClusterImpl } from "./cluster/cluster.js";
 import type { Cluster, Leases } from "./cluster/cluster-types.js";
 import { LeasesImpl } from "./cluster/leases.js";
@@ -65,7 +66,15 @@ import { Requests } from "./request/requests.js";
 import { closeLeases } from "./session/close-leases.js";
 import { LeaseKeepAlive } from "./session/keepalive.js";
 import { closedError, leaseTimes, SessionImpl } from "./session/session.js";
-import type { CallOptions, Client, ClientState, ConnectOptions, Session } from "./types.js";
+import type {
+  CallOptions,
+  ClearOptions,
+  Client,
+  ClientState,
+  ConnectOptions,
+  NamespaceCounts,
+  Session,
+} from "./types.js";
 
 const DEFAULT_TTL_MS = 15_000;
 const DEFAULT_TIMEOUT_MS = 10_000;
@@ -291,6 +300,10 @@ class ClientImpl implements Client {
       if (ok.more !== true || last === undefined) return;
       cursor = { after: last };
     }
+  }
+
+  clearNamespace(options?: ClearOptions): Promise<NamespaceCounts> {
+    return clearNamespace(this.#context, options);
   }
 
   get state(): ClientState {

@@ -103,6 +103,26 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
+export interface ClearOptions extends CallOptions {
+  /** Also ends held locks and running work, including those of this client. Default: false. */
+  readonly force?: boolean;
+}
+
+/** The number of objects of each kind. */
+export interface NamespaceCounts {
+  readonly keys: number;
+  /** Locks, semaphores and elections that were held or requested. */
+  readonly locks: number;
+  readonly lockSettings: number;
+  readonly queues: number;
+  readonly items: number;
+  readonly jobs: number;
+  readonly sequences: number;
+  readonly partitionSets: number;
+  readonly declarations: number;
+  readonly mutes: number;
+}
+
 /** The locks, semaphores and elections that share one lease. */
 export interface Coordination {
   /**
@@ -191,6 +211,15 @@ export interface Client extends Session {
     readonly owner?: string;
     readonly signal?: AbortSignal;
   }): AsyncIterable<LockSummary>;
+  /**
+   * Deletes everything in the client's namespace, and returns what it has deleted. Rejects with
+   * `NAMESPACE_IN_USE` if a lock is held or work is running, unless `force` is set, and with
+   * `INVALID_PARAMETER` if the client has no namespace.
+   *
+   * The objects are deleted in pages, and the timeout applies to each page. After an
+   * `OutcomeUnknownError` or an abort, some objects may remain, and a second call deletes them.
+   */
+  clearNamespace(options?: ClearOptions): Promise<NamespaceCounts>;
   readonly state: ClientState;
   /**
    * The last failure of each endpoint during the current outage, or "" if none is known. The text
