@@ -5,6 +5,13 @@ type Answer = (params: Fields, revision: () => number) => Fields;
 
 const FIRST_SLOT = Date.UTC(2026, 0, 1);
 
+/** The counts of a page of `namespace.clear` that has deleted nothing. */
+export const NOTHING: Fields = Object.fromEntries(
+  "keys locks lockSettings queues items jobs sequences partitionSets declarations mutes"
+    .split(" ")
+    .map(kind => [kind, 0]),
+);
+
 function granted(params: Fields, revision: () => number): Fields {
   const token = Number(params.token ?? revision());
   const { lease, job, slot, names } = params;
@@ -36,6 +43,7 @@ const ANSWERS: Readonly<Record<string, Answer>> = {
   "kv.put": ({ key }, revision) => ({ key, revision: revision(), created: true }),
   "kv.txn": (_params, revision) => ({ succeeded: true, revision: revision(), results: [] }),
   "kv.range": (_params, revision) => ({ records: [], revision: revision() }),
+  "namespace.clear": () => ({ deleted: NOTHING }),
   "watch.start": (_params, revision) => ({ revision: revision() }),
   "queue.push": (_params, revision) => ({ id: revision() }),
   "queue.claim": ({ lease, limit }, revision) => ({

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { deadlineFields } from "./deadline-fields.js";
 import type { Driver, Told } from "./driver.js";
 import { connectClients, connectProcesses, type Stage, writeUntilAtLeader } from "./fleet-steps.js";
-import type { Fields } from "./healthy-answer.js";
+import { type Fields, NOTHING } from "./healthy-answer.js";
 import { type Pending, ScriptedCluster, wireError } from "./scripted-node.js";
 
 export interface Scenario {
@@ -331,7 +331,13 @@ export class Player {
   #answer(step: Fields): void {
     const { answer, ok, error, details, token, items } = step;
     const request = this.#named(answer);
-    const adding = { ...(step.adding as Fields), ...deadlineFields(step, request, this.#cluster) };
+    const adding = {
+      ...(step.adding as Fields),
+      ...(step.deleted === undefined
+        ? {}
+        : { deleted: { ...NOTHING, ...(step.deleted as Fields) } }),
+      ...deadlineFields(step, request, this.#cluster),
+    };
     const { id, connection } = request;
     if (items !== undefined)
       this.#cluster.answer(request, { items: (items as Fields[]).flatMap(itemsOf), ...adding });

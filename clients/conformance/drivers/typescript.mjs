@@ -222,6 +222,7 @@ const ACTIONS = {
     return results.get(of).ack({ ...steps, ...limits(how) });
   },
   extend: ({ of }) => results.get(of).extend(),
+  clearNamespace: ({ client, force }) => clients.get(client).clearNamespace({ force }),
   async watch({ as, client, prefix, from }, signal) {
     for await (const { key } of clients.get(client).kv.watch({ prefix, from, signal }))
       tell(as, { event: "change", key });

@@ -91,3 +91,71 @@
     - { call: lock, do: acquire, lock: a }
     - { result: lock }
     - { asked: 1 }
+
+- name: clearing follows the cursor, and sums the counts of all pages
+  why: a test's clean-up must leave nothing behind, also after a page that deleted nothing
+  namespace: Staging/Billing
+  hold: [namespace.clear]
+  steps:
+    - { call: clear, do: clearNamespace, force: true }
+    - { request: one, op: namespace.clear, params: { force: true }, absent: [cursor] }
+    - answer: one
+      deleted: { keys: 1000, locks: 2, lockSettings: 3, queues: 4, items: 5 }
+      adding: { cursor: c1 }
+    - { request: two, op: namespace.clear, params: { force: true, cursor: c1 }, anew: one }
+    - { answer: two, adding: { cursor: c2 } }
+    - { request: three, op: namespace.clear, params: { force: true, cursor: c2 }, anew: two }
+    - answer: three
+      deleted: { keys: 1, jobs: 6, sequences: 7, partitionSets: 8, declarations: 9, mutes: 10 }
+    - result: clear
+      ok:
+        value:
+          keys: 1001
+          locks: 2
+          lockSettings: 3
+          queues: 4
+          items: 5
+          jobs: 6
+          sequences: 7
+          partitionSets: 8
+          declarations: 9
+          mutes: 10
+
+- name: clearing is not forced by default
+  why: a mistaken path must not break the locks of a running program
+  namespace: Staging/Billing
+  hold: [namespace.clear]
+  steps:
+    - { call: clear, do: clearNamespace }
+    - { request: one, op: namespace.clear, not: { force: [true] } }
+    - { answer: one, error: NAMESPACE_IN_USE, details: { locks: 1, runs: 0, claims: 0, workers: 0 } }
+    - { result: clear, error: NAMESPACE_IN_USE, outcome: not-applied }
+
+- name: an outage between two pages leaves the outcome of clearing unknown
+  why: the first page has taken effect, and the caller must know that a second call finishes the work
+  namespace: Staging/Billing
+  client: { timeoutMs: 3000 }
+  hold: [namespace.clear]
+  steps:
+    - { call: first, do: clearNamespace }
+    - { request: one, op: namespace.clear }
+    - { unavailable: namespace.clear }
+    - { answer: one, deleted: { keys: 1000 }, adding: { cursor: c1 } }
+    - { result: first, outcome: unknown, mentions: again }
+    - { serve: namespace.clear }
+    - { hold: namespace.clear }
+    - { call: second, do: clearNamespace }
+    - { request: restarted, op: namespace.clear, absent: [cursor] }
+    - { answer: restarted }
+    - { result: second }
+
+- name: clearing does not resend a page whose response was lost
+  why: nodes store no response for it, so a retry could delete objects that were created since
+  namespace: Staging/Billing
+  hold: [namespace.clear]
+  steps:
+    - { call: clear, do: clearNamespace }
+    - { request: one, op: namespace.clear }
+    - { cut: true }
+    - { result: clear, outcome: unknown, mentions: again }
+    - { untold: namespace.clear }
