@@ -79,8 +79,8 @@ const LIST = "list the host in the discover option or HOLDFAST_DISCOVER";
 
 /**
  * Returns the address that `text` advertises, or the reason why the client must skip it. `via` is
- * the URL of the node that reported the address. Members advertise no namespace, so the address gets
- * the path of the configured endpoints.
+ * the URL of the node that reported the address. Members advertise no namespace, so the address
+ * gets the path of the configured endpoints.
  *
  * @internal
  */
