@@ -81,3 +81,13 @@ test("a busy client stays at the upgraded member, and rarely dials the old leade
   expect((await leader.post("/v1/kv/get", { key: "busy" })).status).toBe(404);
   expect((await leader.post("/v1/kv/get", { key: "Staging/Billing/busy" })).status).toBe(200);
 });
+
+test("the upgraded member clears a namespace through the old leader", async () => {
+  const client = closedLater(connect(`${upgraded.url}/ns/CI`));
+  await client.kv.put("a", "1");
+  await client.queue("mail").push("hello");
+  await client.lock("report").acquire();
+  const deleted = await client.clearNamespace({ force: true });
+  expect(deleted).toMatchObject({ keys: 1, locks: 1, queues: 1, items: 1 });
+  expect((await leader.post("/v1/kv/range", { prefix: "CI/" })).body.records).toEqual([]);
+});
