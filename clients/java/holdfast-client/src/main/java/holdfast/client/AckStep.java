@@ -12,8 +12,26 @@ import java.time.Duration;
 public final class AckStep {
   final Fields fields;
 
+  /** The namespace of the client that has created the step, or null if no client has. */
+  private final String namespace;
+
   AckStep(String kind, Fields params) {
+    this(kind, params, null);
+  }
+
+  AckStep(String kind, Fields params, String namespace) {
     this.fields = Fields.of(kind, params.map());
+    this.namespace = namespace;
+  }
+
+  /** The cluster would apply the step to the queue of the same name in the item's namespace. */
+  void checkNamespace(String ofItem) {
+    if (namespace != null && !namespace.equals(ofItem)) {
+      throw new IllegalArgumentException(
+          "ackWith cannot push to the queue "
+              + fields.object("push").text("name")
+              + " of another namespace; get the queue from the worker's client");
+    }
   }
 
   /** Writes a key. An acknowledgement may write each key only once. */

@@ -40,7 +40,8 @@ final class Call implements AutoCloseable {
   static final Set<String> STREAMS = Set.of("watch.start", "election.observe", "partition.observe");
 
   /** Apart from the reads, the cluster does not deduplicate these operations. */
-  static final Pattern SENT_ONCE = Pattern.compile("(cluster|auth|user|role|token)\\.\\w+");
+  static final Pattern SENT_ONCE =
+      Pattern.compile("(cluster|auth|user|role|token|namespace)\\.\\w+");
 
   /** A node can send these errors before it looks for the response to an earlier attempt. */
   private static final Set<String> EARLY_ERRORS =
@@ -341,10 +342,25 @@ final class Call implements AutoCloseable {
           : failure("INVALID_REQUEST", node + ": " + problem, null);
     }
     mayHaveApplied = couldHaveApplied || (!isRead && error.text("outcome").equals("unknown"));
+    checkNamespace(node, error);
     if (knownLease != null && error.text("code").equals("NO_SUCH_LEASE")) {
       return forgottenHold();
     }
     throw rejection(node, error, response.asksToRetry());
+  }
+
+  /**
+   * Throws a temporary error if the node is too old to know the path of a namespace. Such a node
+   * has done nothing. A newer node reports an unknown operation with another code.
+   */
+  void checkNamespace(Node node, Fields error) {
+    String namespace = node.endpoint.namespace();
+    if (!namespace.isEmpty() && error.text("code").equals("NOT_FOUND")) {
+      // Behind a TCP load balancer, only a new connection can reach an upgraded node.
+      route.broke(node, 0);
+      String problem = "the namespace " + namespace + " needs Holdfast 0.13.0 or later";
+      throw temporary(node.toString(), problem + "; upgrade the node", null);
+    }
   }
 
   HoldfastException rejection(Node node, Fields error, boolean asksToRetry) {

@@ -78,6 +78,7 @@ final class ClaimedItem<T> extends ClaimedHold implements Item<T> {
   public void ackWith(AckStep... steps) {
     tried = "ackWith";
     checkNotSettling();
+    Stream.of(steps).forEach(step -> step.checkNamespace(core.settings.namespace()));
     var all = Stream.concat(Stream.of(new AckStep("ack", reference())), Stream.of(steps));
     try {
       settleUnlessRejected(

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Pattern;
 
@@ -88,6 +89,28 @@ public final class Holdfast implements AutoCloseable {
   /** Returns the key-value store. */
   public KeyValueStore kv() {
     return new KeyValueStore(core);
+  }
+
+  /** Returns the namespace that the endpoints select, such as {@code staging/billing}. */
+  public Optional<String> namespace() {
+    return Optional.of(core.settings.namespace()).filter(name -> !name.isEmpty());
+  }
+
+  /**
+   * Deletes everything in the client's namespace, including sequences and settings. The deletion
+   * proceeds in pages, and is not atomic. After a failure, call this method again to finish it.
+   *
+   * @return the number of deleted objects of each kind, such as {@code keys} and {@code queues}
+   * @throws HoldfastException with the code {@code NAMESPACE_IN_USE} if a lock is held or work is
+   *     running in the namespace, or {@code INVALID_PARAMETER} if the client has no namespace
+   */
+  public Map<String, Long> clearNamespace() {
+    return Clearing.run(core.transport, Fields.NONE);
+  }
+
+  /** Like {@link #clearNamespace}, but also removes held locks and running work. */
+  public Map<String, Long> forceClearNamespace() {
+    return Clearing.run(core.transport, Fields.of("force", true));
   }
 
   /**

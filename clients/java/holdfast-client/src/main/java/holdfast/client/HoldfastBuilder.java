@@ -39,7 +39,10 @@ public final class HoldfastBuilder {
     this.environment = environment;
   }
 
-  /** Sets the nodes' URLs, instead of {@code HOLDFAST_ENDPOINTS}. Commas also separate URLs. */
+  /**
+   * Sets the nodes' URLs, instead of {@code HOLDFAST_ENDPOINTS}. Commas also separate URLs. A path
+   * such as {@code /ns/staging/billing} selects a namespace, and must be the same in all URLs.
+   */
   public HoldfastBuilder endpoints(String... urls) {
     return endpoints(List.of(urls));
   }
@@ -50,7 +53,10 @@ public final class HoldfastBuilder {
     return this;
   }
 
-  /** Sets the endpoints to use whenever possible, such as the nodes in the same zone. */
+  /**
+   * Sets the endpoints to use whenever possible, such as the nodes in the same zone. They may omit
+   * the path of the namespace.
+   */
   public HoldfastBuilder preferredEndpoints(List<String> urls) {
     preferred = String.join(",", urls);
     return this;
@@ -182,6 +188,7 @@ public final class HoldfastBuilder {
       throw new IllegalArgumentException(
           "endpoints must contain a URL, such as http://127.0.0.1:2379");
     }
+    checkOneNamespace(all);
     Credentials chosen = credentials == null ? credentialsFromEnvironment() : credentials.get();
     if (hasTls
         && !isGuessed
@@ -212,6 +219,18 @@ public final class HoldfastBuilder {
         tls);
   }
 
+  /** A failover to another namespace would grant a second lock of the same name. */
+  private static void checkOneNamespace(List<Endpoint> all) {
+    Endpoint first = all.get(0);
+    for (Endpoint other : all) {
+      if (!other.namespace().equals(first.namespace())) {
+        throw new IllegalArgumentException(
+            "all endpoints must have the same path, which selects the namespace, but "
+                + (first + " and " + other + " differ"));
+      }
+    }
+  }
+
   private Supplier<SSLContext> tls(Path ca, Path cert, Path key) {
     try {
       if (sslContext == null && (ca != null || cert != null)) {
@@ -226,7 +245,10 @@ public final class HoldfastBuilder {
 
   private List<Endpoint> preferredAmong(List<Endpoint> all, boolean hasTls) {
     String fallback = endpoints == null ? variable("HOLDFAST_PREFERRED_ENDPOINTS") : "";
-    List<Endpoint> wanted = Endpoint.parseAll(preferred == null ? fallback : preferred, hasTls);
+    List<Endpoint> wanted =
+        Endpoint.parseAll(preferred == null ? fallback : preferred, hasTls).stream()
+            .map(one -> one.orIn(all.get(0).namespace()))
+            .toList();
     if (!all.containsAll(wanted)) {
       throw new IllegalArgumentException(
           "the preferred endpoints " + wanted + " must be among the endpoints " + all);

@@ -16,6 +16,7 @@ public class HoldfastException extends RuntimeException {
   }
 
   private static final long serialVersionUID = 1;
+  private static final String UNKNOWN_NOTE = "; the request may have taken effect";
 
   private final String code;
   private final boolean isUnknown;
@@ -42,7 +43,7 @@ public class HoldfastException extends RuntimeException {
       boolean isUnknown,
       Map<String, Object> details,
       Throwable cause) {
-    super(isUnknown ? message + "; the request may have taken effect" : message, cause);
+    super(isUnknown && !message.endsWith(UNKNOWN_NOTE) ? message + UNKNOWN_NOTE : message, cause);
     this.code = code;
     this.isUnknown = isUnknown;
     this.details = Collections.unmodifiableMap(details);
@@ -100,6 +101,13 @@ public class HoldfastException extends RuntimeException {
   HoldfastException asTemporary() {
     isTemporary = true;
     return this;
+  }
+
+  /** Returns this failure as that of a series of requests, of which some may have taken effect. */
+  HoldfastException asUnknown(String message) {
+    var unknown = new HoldfastException(code, message, true, details(), this);
+    unknown.isTemporary = isTemporary;
+    return unknown;
   }
 
   HoldfastException withMessage(String message) {

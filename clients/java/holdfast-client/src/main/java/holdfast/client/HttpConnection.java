@@ -96,8 +96,10 @@ final class HttpConnection {
     return in;
   }
 
+  /** Every request gets its namespace here, so that no caller can omit the namespace. */
   private String head(String method, String path) {
-    return method + " " + path + " HTTP/1.1\r\nHost: " + endpoint.host() + ":" + endpoint.port();
+    String target = endpoint.path() + path;
+    return method + " " + target + " HTTP/1.1\r\nHost: " + endpoint.host() + ":" + endpoint.port();
   }
 
   private byte[] request(String path, String authorization, String knownLease, byte[] body) {

@@ -77,6 +77,8 @@ final class OneCluster {
     }
     HttpResponse response = call.get(node, "/version", timeoutMs);
     Fields version = fieldsOf(response);
+    // Behind a load balancer, the write could reach an upgraded node of an unchecked cluster.
+    call.checkNamespace(node, version.object("error"));
     String id = version.text("clusterId");
     if (response.status() >= 500 || id.matches("0+")) {
       throw call.temporary(node.toString(), "the node does not report its cluster yet", null);
@@ -118,7 +120,7 @@ final class OneCluster {
 
   /** Separate clusters can advertise one name, so the node's own endpoint never counts. */
   private static boolean isLinked(Node other, Node node, List<?> linkedUrls) {
-    return !other.endpoint.equals(node.endpoint) && linkedUrls.contains(other.endpoint.toString());
+    return !other.endpoint.equals(node.endpoint) && linkedUrls.contains(other.endpoint.origin());
   }
 
   /** Returns the survey in progress, or starts a survey. */

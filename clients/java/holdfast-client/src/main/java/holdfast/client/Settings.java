@@ -24,6 +24,11 @@ record Settings(
     Credentials credentials,
     Supplier<SSLContext> tls) {
 
+  /** Returns the namespace that all endpoints share, or "". */
+  String namespace() {
+    return endpoints.get(0).namespace();
+  }
+
   /** Returns the parameters that describe a new lease. */
   Fields lease(long leaseTtlMs) {
     return Fields.of("ttlMs", leaseTtlMs)

@@ -71,9 +71,10 @@ public final class WorkQueue<T> {
         .toList();
   }
 
-  /** Returns a step that adds an item as part of {@link Item#ackWith}. */
+  /** Returns a step that adds an item as part of {@link Item#ackWith} in the same namespace. */
   public AckStep pushStep(T value, PushOption... options) {
-    return new AckStep("push", PushEntry.of(value, options).encode(codec).with("name", name));
+    Fields push = PushEntry.of(value, options).encode(codec).with("name", name);
+    return new AckStep("push", push, core.settings.namespace());
   }
 
   private static Pushed pushed(Fields response) {

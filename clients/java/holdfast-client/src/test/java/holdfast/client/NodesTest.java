@@ -189,7 +189,7 @@ class NodesTest extends ClientFixture {
 
   private static List<InetAddress> thirdLookup(
       String host, Nodes.Resolver resolver, Runnable change) throws UnknownHostException {
-    var lookup = new Lookup(new Endpoint(false, host, 2379), resolver);
+    var lookup = new Lookup(new Endpoint(false, host, 2379, ""), resolver);
     List<InetAddress> found = new ArrayList<>();
     lookup.run(unused -> {});
     lookup.run(unused -> {});

@@ -71,7 +71,9 @@ class SettingsTest {
         "a:65536",
         "ftp://a",
         "http://a/v1",
+        "http://a?token=secret",
         "http://u:se/cret@a",
+        "http://u:1/cret@a",
         "u:se@cret@a"
       })
   void anInvalidEndpointIsRejectedWithoutShowingAPassword(String list) {
@@ -79,6 +81,49 @@ class SettingsTest {
         .isThrownBy(with("ENDPOINTS", list)::settings)
         .withMessageContaining("endpoints must")
         .withMessageNotContainingAny("u:se", "cret");
+  }
+
+  @Test
+  void aNamespaceKeepsItsCaseAndMayEndWithASlash() {
+    String path = "/ns/Ci/V1/a.b_c-" + "d".repeat(115);
+    assertThat(with("ENDPOINTS", "HTTP://A:1" + path + "/,[::1]" + path).settings().endpoints())
+        .hasToString("[http://a:1" + path + ", http://[::1]:2379" + path + "]");
+    assertInvalid(with("ENDPOINTS", "a:1" + path + "d"), "at most 127 characters");
+  }
+
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          a/holdfast | must select a namespace
+          a// | must select a namespace
+          a/ns/ | must select a namespace
+          a/NS/x | must select a namespace
+          a/ns/x// | must not be empty
+          a/ns//x | must not be empty
+          a/ns/./x | must not be "."
+          a/ns/x/../y | must not be ".."
+          a/ns/x/v1 | must not be "v1"
+          a/ns/x%2Fy | may contain only
+          a/ns/x y | may contain only
+          a/ns/x?y | query or a fragment
+          a:1#/ns/x | query or a fragment
+          a/ns/x,b | same path
+          a,b/ns/x | same path
+          a/ns/x,a/ns/X | same path
+          """)
+  void anInvalidPathIsExplained(String list, String explanation) {
+    assertInvalid(with("ENDPOINTS", list), explanation);
+  }
+
+  @Test
+  void preferredEndpointsMayOmitThePathButNotChangeIt() {
+    HoldfastBuilder builder = with("ENDPOINTS", "a:1/ns/X,b:2/ns/X,c:3/ns/X");
+    assertThat(builder.preferredEndpoints(List.of("a:1", "b:2/ns/X")).settings().preferred())
+        .hasToString("[http://a:1/ns/X, http://b:2/ns/X]");
+    assertInvalid(builder.preferredEndpoints(List.of("a:1/ns/x")), "must be among");
+    assertInvalid(with("ENDPOINTS", "a", "PREFERRED_ENDPOINTS", "a/ns/x"), "must be among");
   }
 
   @Test
