@@ -12,7 +12,8 @@ import org.springframework.boot.context.properties.bind.DefaultValue;
  * The properties under "holdfast". Each is named like its variable, so Spring's order of property
  * sources alone decides between the two.
  *
- * @param endpoints URLs of the nodes. The default is the local development cluster.
+ * @param endpoints URLs of the nodes. A path such as /ns/staging selects a namespace. The default
+ *     is the local development cluster.
  * @param preferredEndpoints Endpoints to use whenever possible, such as the nodes in the same zone.
  * @param authToken API token. Takes precedence over a token file and a user.
  * @param authTokenFile File that contains an API token. Takes precedence over a user.

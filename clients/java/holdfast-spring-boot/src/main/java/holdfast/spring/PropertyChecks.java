@@ -110,6 +110,10 @@ final class PropertyChecks implements BeanFactoryPostProcessor {
       return Optional.empty();
     }
     String letters = letters(name);
+    if (letters.equals("namespace")) {
+      String remedy = "add the path /ns/NAME to each URL in holdfast.endpoints";
+      return Optional.of(new Problem("Holdfast has no property " + name + "; " + remedy, true));
+    }
     String meant =
         KNOWN.stream()
             .filter(known -> letters(PREFIX.append(known)).equals(letters))

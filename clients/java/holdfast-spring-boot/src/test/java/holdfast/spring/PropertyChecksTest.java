@@ -44,11 +44,14 @@ class PropertyChecksTest {
                 Map.of(),
                 "holdfast.token=secret",
                 "holdfast.caFile=secret",
+                "holdfast.namespace=secret",
                 "holdfast.ssl.bundle=secret",
                 "holdfast.worker.enabled=false"))
         .containsExactlyInAnyOrder(
             "Holdfast has no property holdfast.token; use holdfast.auth-token",
             "Holdfast has no property holdfast.cafile; use holdfast.cacert",
+            "Holdfast has no property holdfast.namespace; add the path /ns/NAME to each URL in"
+                + " holdfast.endpoints",
             "Holdfast has no property holdfast.ssl.bundle; use holdfast.ssl-bundle",
             "Holdfast has no property holdfast.worker.enabled; use holdfast.workers.enabled");
   }
