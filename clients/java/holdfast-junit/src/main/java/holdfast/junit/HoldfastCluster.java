@@ -74,6 +74,12 @@ public final class HoldfastCluster implements AutoCloseable {
     return Holdfast.builder(Map.of()).endpoints(endpoints);
   }
 
+  /** Like {@link #clientBuilder()}, for a client in a namespace such as {@code billing-test}. */
+  public HoldfastBuilder clientBuilder(String namespace) {
+    return clientBuilder()
+        .endpoints(endpoints.stream().map(url -> url + "/ns/" + namespace).toList());
+  }
+
   /**
    * Adds the Spring properties that point {@code holdfast-spring-boot} to this cluster, and that
    * unset the credentials and TLS files of any other cluster. In a {@code @DynamicPropertySource}

@@ -19,6 +19,14 @@ class PlainTest {
     assertThat(second.lock("left-held").tryAcquire()).isEmpty();
   }
 
+  @Test
+  void aClientCanHaveANamespace(HoldfastCluster cluster, Holdfast outside) {
+    try (Holdfast inside = cluster.clientBuilder("Plain").connect()) {
+      inside.kv().put("a", "1");
+    }
+    assertThat(outside.kv().get("Plain/a")).isPresent();
+  }
+
   @AfterAll
   static void clientsAreClosedAndTheClusterRemains(HoldfastCluster cluster) {
     assertThatThrownBy(() -> used.kv().get("a"))
