@@ -2,9 +2,11 @@
  * Tracks the user's permissions, so that the web UI can hide actions that would fail. The node
  * still enforces the permissions.
  */
+
 import { signal } from "@preact/signals";
 import type { WireResultOf } from "holdfast-protocol";
 import { codeOf, hasLeader, hf, logins, needsLogin } from "./connection.js";
+import { PREFIX } from "./namespace.js";
 import type { Text } from "./words.js";
 
 type Permission = WireResultOf<"role.get">["permissions"][number];
@@ -46,10 +48,10 @@ function rangeOf({ key, prefix, rangeEnd, toEnd }: Permission): [string, string 
 
 /**
  * Returns whether any of `verbs` is allowed on a lock, queue or job, that is, on all keys under
- * `NAME/`.
+ * `NAME/`. Roles have full names, whereas `name` is relative to the namespace.
  */
 export const may = (verbs: readonly Verb[], name: Text): boolean =>
-  covers(verbs, `${keyText(name)}/`, `${keyText(name)}0`);
+  covers(verbs, `${PREFIX}${keyText(name)}/`, `${PREFIX}${keyText(name)}0`);
 
 function covers(verbs: readonly Verb[], start: string, end: string | null): boolean {
   const { mayAll, permissions } = access.value;

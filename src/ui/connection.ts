@@ -3,6 +3,7 @@
  * unreachable, the client fails over to another member that `failover.ts` allows. All clients of
  * the page dial only the node that is currently in use.
  */
+
 import { signal } from "@preact/signals";
 import {
   browserPlatform,
@@ -13,6 +14,7 @@ import {
 } from "holdfast-client";
 import { ALLOW_STANDBY } from "holdfast-protocol";
 import { clusterIdAt, mayDial } from "./failover.js";
+import { hasProxyPrefix, isPathCertain, PATH } from "./namespace.js";
 
 /** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
 type PageClient = Pick<Client, "call" | "state" | "onState" | "close"> & {
@@ -43,15 +45,19 @@ export const hasLeader = signal(false);
 /** The port must be explicit, because the client's default is 2379 and not the scheme's port. */
 const OWN = `${location.protocol}//${location.hostname}:${location.port || (location.protocol === "https:" ? 443 : 80)}`;
 
+/** The endpoint of the page's namespace. Null under a proxy's prefix, which no client supports. */
+export const ENDPOINT = hasProxyPrefix ? null : OWN + PATH;
+
 /**
  * A proxy may serve the node under a path prefix, so the socket's URL is relative to the page. The
- * page's own node may be a standby, but the page never fails over to a standby.
+ * page's own node may be a standby, but the page never fails over to a standby. A member that does
+ * not support namespaces rejects the handshake, and is skipped like a member that is down.
  */
 const socketOf = (node: string): string =>
-  (node === OWN ? new URL(`v1/ws?${ALLOW_STANDBY}`, location.href).href : `${node}/v1/ws`).replace(
-    /^http/,
-    "ws",
-  );
+  (node === OWN
+    ? new URL(`v1/ws?${ALLOW_STANDBY}`, location.href).href
+    : `${node}${PATH}/v1/ws`
+  ).replace(/^http/, "ws");
 
 const platformFor = (node: string): Platform => ({
   ...browserPlatform,
@@ -136,7 +142,7 @@ export function reconnectWith(next: Credentials | null): void {
 /** Records the cluster and its members' client URLs for failover. */
 export function knowMembers(cluster: string, urls: readonly string[]): void {
   clusterId = cluster;
-  others.value = urls.filter(url => url !== OWN && mayDial(url, OWN, false));
+  if (isPathCertain) others.value = urls.filter(url => url !== OWN && mayDial(url, OWN, false));
 }
 
 export const codeOf = (error: unknown): string => (error as HoldfastError)?.code ?? "";

@@ -1,4 +1,5 @@
 /** The frame around each view: cluster status, search and navigation. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { useEffect, useRef } from "preact/hooks";
 import { access } from "./access.js";
@@ -7,7 +8,8 @@ import { ActionDialog } from "./actions/dialog.js";
 import { hasLeader, knowMembers, logins, needsLogin, others, trouble } from "./connection.js";
 import { useRead } from "./live.js";
 import { Login } from "./login.js";
-import { Link, notice, UserText } from "./parts.js";
+import { isInNamespace, NAMESPACE, PATH, TO_ROOT } from "./namespace.js";
+import { Link, NamespaceLine, notice, UserText } from "./parts.js";
 import { LISTS, type List, listOf, OVERVIEW, place } from "./route.js";
 import { Search } from "./search.js";
 import { loggedIn, logout } from "./session.js";
@@ -17,6 +19,8 @@ import { RestoreNotice } from "./views/restore.js";
 import { shown } from "./words.js";
 
 type Cluster = WireResultOf<"diagnosis.list">["cluster"];
+
+const TITLE = isInNamespace ? `${NAMESPACE} · Holdfast` : "Holdfast";
 
 const LABELS: Readonly<Record<List, string>> = {
   locks: "Locks",
@@ -71,7 +75,7 @@ const Trouble = () =>
       {trouble.value}
       {others.value.length > 0 && " You can open the web UI of another member:"}
       {others.value.map(url => (
-        <a key={url} href={`${url}/ui${location.search}`}>
+        <a key={url} href={`${url}${PATH}/ui${location.search}`}>
           {url}
         </a>
       ))}
@@ -110,12 +114,12 @@ const Lists = ({ view }: { readonly view: string }) => (
         {LABELS[list]}
       </Link>
     ))}
-    <a href="docs/">Manual</a>
+    <a href={`${TO_ROOT}docs/`}>Manual</a>
   </nav>
 );
 
 logins.subscribe(() => {
-  document.title = "Holdfast";
+  document.title = TITLE;
   setUnlocked(false);
   proposed.value = null;
   notice.value = "";
@@ -130,7 +134,7 @@ function Frame() {
   const problems = result?.findings.filter(({ severity }) => severity !== "notice") ?? [];
   const count = error?.code === "INTERNAL" ? "?" : problems.length;
   useEffect(() => {
-    document.title = `${count !== 0 ? `(${count}) ` : ""}${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · Holdfast`;
+    document.title = `${count !== 0 ? `(${count}) ` : ""}${"name" in here ? shown(here.name) : here.view === "overview" ? "Overview" : LABELS[here.view]} · ${TITLE}`;
   }, [here, count]);
   // Move the focus to the new view, so that a screen reader does not start again at the top.
   const main = useRef<HTMLElement>(null);
@@ -149,6 +153,7 @@ function Frame() {
         <Search />
         <Lock />
         <User />
+        <NamespaceLine />
       </header>
       <div class="frame">
         <Lists view={here.view} />

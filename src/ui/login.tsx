@@ -1,6 +1,7 @@
 /** The login form, shown when access control is enabled and no user is logged in. */
 import { useState } from "preact/hooks";
 import { messageOf } from "./connection.js";
+import { NamespaceLine } from "./parts.js";
 import { loginWithPassword, loginWithToken, revoking } from "./session.js";
 
 const PasswordFields = () => (
@@ -49,6 +50,7 @@ export function Login() {
       }}
     >
       <h1>Log in</h1>
+      <NamespaceLine />
       <p class="soft">Access control is enabled on this cluster.</p>
       {revoking.value > 0 && (
         <p class="warn" role="status">

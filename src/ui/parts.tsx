@@ -1,8 +1,11 @@
 /** Small components that all views share. */
+
 import { signal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext } from "preact/hooks";
+import { ENDPOINT } from "./connection.js";
 import { lastError, nowMs, type Reading } from "./live.js";
+import { isInNamespace, NAMESPACE, PATH, TO_ROOT } from "./namespace.js";
 import { go, type Place, thing, urlOf } from "./route.js";
 import { durationText, shown, type Text } from "./words.js";
 
@@ -128,24 +131,47 @@ async function copy(text: string): Promise<void> {
   field.remove();
 }
 
+export const NamespaceLine = () =>
+  isInNamespace ? (
+    <p class="namespace">
+      <span>
+        Namespace <strong class="name">{NAMESPACE}</strong>
+      </span>
+      <a class="underlined" href={`${TO_ROOT}ui`}>
+        Whole cluster
+      </a>
+    </p>
+  ) : null;
+
+/** With another endpoint, a command would act on another object of the same name. */
+const Endpoint = () => (
+  <p class="soft endpoint">
+    {ENDPOINT === null ? "With endpoints that end in " : "With "}
+    <code class="exact">{ENDPOINT === null ? PATH : `HOLDFAST_ENDPOINTS=${ENDPOINT}`}</code>
+  </p>
+);
+
 export const Command = ({ text }: { readonly text: string | null | undefined }) =>
   text === null || text === undefined ? null : (
-    <div class="command">
-      <code>{text}</code>
-      <button
-        type="button"
-        class="quiet"
-        aria-label={`Copy ${text}`}
-        onClick={() =>
-          void copy(text).then(
-            () => notify("Copied."),
-            () => notify("The browser does not allow copying."),
-          )
-        }
-      >
-        copy
-      </button>
-    </div>
+    <>
+      {isInNamespace && <Endpoint />}
+      <div class="command">
+        <code>{text}</code>
+        <button
+          type="button"
+          class="quiet"
+          aria-label={`Copy ${text}`}
+          onClick={() =>
+            void copy(text).then(
+              () => notify("Copied."),
+              () => notify("The browser does not allow copying."),
+            )
+          }
+        >
+          copy
+        </button>
+      </div>
+    </>
   );
 
 export const Empty = ({ children }: { readonly children: ComponentChildren }) => (

@@ -25,6 +25,8 @@ export interface Field {
 export interface Action {
   readonly title: string;
   readonly name: Text;
+  /** True if the action concerns the cluster or a member, and therefore all namespaces. */
+  readonly isOfCluster?: boolean;
   /**
    * A sentence that says how much the action affects, which every bulk action needs. A function is
    * called repeatedly while the dialog is open.

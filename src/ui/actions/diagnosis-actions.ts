@@ -8,12 +8,16 @@ import type { Action, Field } from "./action.js";
 export type Finding = WireResultOf<"diagnosis.list">["findings"][number];
 type Expected = WireResultOf<"diagnosis.explain">["uses"][number]["expected"];
 
+export const isOfCluster = (kind: Finding["kind"]): boolean =>
+  kind === "cluster" || kind === "member";
+
 export const mayMute = ({ kind, name }: Finding): boolean =>
-  kind === "cluster" || kind === "member" ? access.value.mayAll : may(["configure"], name);
+  isOfCluster(kind) ? access.value.mayAll : may(["configure"], name);
 
 export const mute = ({ kind, name, code }: Finding): Action => ({
   title: "Mute the finding",
   name,
+  isOfCluster: isOfCluster(kind),
   effects: ["The finding stays visible, but triggers no alerts until the mute expires."],
   verb: "Mute",
   reason: "wanted",
@@ -35,6 +39,7 @@ export const mute = ({ kind, name, code }: Finding): Action => ({
 export const unmute = ({ kind, name, code, muted }: Finding): Action => ({
   title: "Unmute the finding",
   name,
+  isOfCluster: isOfCluster(kind),
   effects: [
     muted?.allCodes === true
       ? "All findings about this name can trigger alerts again."

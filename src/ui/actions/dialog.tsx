@@ -1,8 +1,10 @@
 /** The confirmation dialog, which explains an action's effects and may ask for a reason. */
+
 import { useEffect, useState } from "preact/hooks";
 import { access } from "../access.js";
 import { messageOf } from "../connection.js";
 import { Modal } from "../modal.js";
+import { isInNamespace } from "../namespace.js";
 import { notify, Shown } from "../parts.js";
 import { useRepeated } from "../slow-read.js";
 import { type Action, type Field, isUnlocked, proposed, setUnlocked } from "./action.js";
@@ -23,7 +25,13 @@ export function ActionDialog() {
   }, [isUnlocked.value, action]);
   if (action === null) return null;
   return (
-    <Modal title={action.title} name={action.name} class="action" close={close}>
+    <Modal
+      title={action.title}
+      name={action.name}
+      isOfCluster={action.isOfCluster}
+      class="action"
+      close={close}
+    >
       {isUnlocked.value ? <Form key={action.verb} action={action} /> : <Unlock />}
     </Modal>
   );
@@ -73,6 +81,9 @@ function Form({ action }: { readonly action: Action }) {
         void submit(event.currentTarget);
       }}
     >
+      {isInNamespace && action.isOfCluster && (
+        <Extent extent="This affects the whole cluster, not only this namespace." />
+      )}
       {extent !== undefined && <Extent extent={extent} />}
       <ul>
         {action.effects.map(effect => (

@@ -2,8 +2,10 @@
  * Shows the node's chain of waits. For example, the holder of this lock may be waiting for a second
  * lock, and the holder of the second lock may be waiting for a third.
  */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
+import { isInNamespace } from "../namespace.js";
 import { Age, Card, Named, Owner, Shown } from "../parts.js";
 import { shown, type Text } from "../words.js";
 
@@ -13,7 +15,7 @@ const Step = ({ name, owner, waitsFor }: Blocker) => (
   <li>
     <Named kind="lock" name={name} /> is held by <Owner owner={owner} />, which waits for{" "}
     {waitsFor === undefined ? (
-      "a lock that you do not have permission to see"
+      `a lock that ${isInNamespace ? "is outside this namespace, or that " : ""}you do not have permission to see`
     ) : (
       <>
         <Named kind={waitsFor.kind} name={waitsFor.name} />{" "}

@@ -1,11 +1,16 @@
 /** Lists the clients, and shows what each client holds and what it is waiting for. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
+import { isInNamespace } from "../namespace.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";
 import { ListHead, More } from "./list.js";
 
 type Tie = WireResultOf<"client.list">["clients"][number]["holds"][number];
 const MAX_TIES = 5;
+const NONE = isInNamespace
+  ? "No client holds or waits for anything in this namespace."
+  : "No client has a lease.";
 
 const Ties = ({ ties }: { readonly ties: readonly Tie[] }) => (
   <>
@@ -35,7 +40,7 @@ export function ClientsView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ clients, more }) =>
             clients.length === 0 ? (
-              <Empty>{search === "" ? "No client has a lease." : "No matching clients."}</Empty>
+              <Empty>{search === "" ? NONE : "No matching clients."}</Empty>
             ) : (
               <>
                 <table>

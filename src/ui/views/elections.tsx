@@ -1,6 +1,8 @@
 /** The elections and their leaders. Each election links to the lock view. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";
 import { numberText } from "../words.js";
 import { ListHead, More } from "./list.js";
@@ -48,7 +50,9 @@ export function ElectionsView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ elections, more }) =>
             elections.length === 0 ? (
-              <Empty>{search === "" ? "There are no elections." : "No matching elections."}</Empty>
+              <Empty>
+                {search === "" ? `There are no elections${HERE}.` : "No matching elections."}
+              </Empty>
             ) : (
               <>
                 <ElectionTable elections={elections} />

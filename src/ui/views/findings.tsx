@@ -1,13 +1,15 @@
 /**
  * Problems that need attention, each with its cause, advice and a button for the suggested action.
  */
+
 import { COMMAND_FAMILIES, findingPage } from "holdfast-protocol";
 import type { Offer } from "../actions/action.js";
-import { type Finding, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
+import { type Finding, isOfCluster, mayMute, mute, unmute } from "../actions/diagnosis-actions.js";
 import { ActionButton } from "../actions/dialog.js";
 import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-actions.js";
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
 import { withJobTimes } from "../job-times.js";
+import { isInNamespace, TO_ROOT } from "../namespace.js";
 import { Command, Description, Link, Named, Rest, UserText } from "../parts.js";
 import { listOf, thing } from "../route.js";
 import { FailureOutput, runActionOf, TimeList } from "./job-finding.js";
@@ -106,9 +108,25 @@ export const Subject = ({
 /** Opens a new tab, so that the finding stays in view while the user reads about it. */
 export const Explanation = ({ kind, code }: Pick<Finding, "kind" | "code">) => (
   <p class="soft">
-    <a class="underlined" href={findingPage({ kind, code })} target="_blank" rel="noreferrer">
+    <a
+      class="underlined"
+      href={`${TO_ROOT}${findingPage({ kind, code })}`}
+      target="_blank"
+      rel="noreferrer"
+    >
       Read about {code} in the manual
     </a>
+  </p>
+);
+
+/** Advice such as "set each sequence, then end the hold" is not limited to one namespace. */
+const WholeCluster = () => (
+  <p>
+    This finding concerns all namespaces. Before you act on it, open the{" "}
+    <a class="underlined" href={`${TO_ROOT}ui`}>
+      whole cluster
+    </a>
+    .
   </p>
 );
 
@@ -157,6 +175,7 @@ export const FindingBody = ({
             <UserText text={advice} />
           </p>
         )}
+        {isInNamespace && isOfCluster(kind) && <WholeCluster />}
         {finding.code === "sequences-held" && (
           <p>
             <Link to={listOf("sequences")} class="underlined">

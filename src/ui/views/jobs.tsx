@@ -1,6 +1,8 @@
 /** Jobs with their schedules, workers and last runs. */
+
 import { isManual, type Job, jobTime, runTimes, scheduleText, zoned } from "../job-times.js";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Description, Empty, Named, Shown } from "../parts.js";
 import { countText, numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
@@ -119,7 +121,7 @@ export function JobsView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ jobs, more }) =>
             jobs.length === 0 ? (
-              <Empty>{search === "" ? "There are no jobs." : "No matching jobs."}</Empty>
+              <Empty>{search === "" ? `There are no jobs${HERE}.` : "No matching jobs."}</Empty>
             ) : (
               <>
                 <JobTable jobs={jobs} />

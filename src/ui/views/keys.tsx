@@ -1,7 +1,9 @@
 /** Lists keys by prefix. The keys of locks and all values are shown on request. */
+
 import { useEffect, useState } from "preact/hooks";
 import { hf, messageOf } from "../connection.js";
 import { type ListedKey, readKeyPage } from "../key-pages.js";
+import { HERE, PREFIX } from "../namespace.js";
 import { Empty, UserText } from "../parts.js";
 import { useRepeated } from "../slow-read.js";
 import { countText, type Text } from "../words.js";
@@ -11,12 +13,20 @@ import { Value } from "./value.js";
 /** Each denied read is audited, so a prefix is read only after the user has stopped typing. */
 const TYPING_MS = 300;
 
+/** No request can name the key that equals the namespace's prefix, but it is first in the range. */
+async function readValue(key: Text): Promise<Text> {
+  if (key !== "") return (await hf().call("kv.get", { key })).value ?? "";
+  const [first] = (await hf().call("kv.range", { prefix: "", limit: 1 })).records;
+  if (first?.key !== "") throw new Error("The key no longer exists.");
+  return first.value ?? "";
+}
+
 function KeyValue({ name }: { readonly name: Text }) {
   const [value, setValue] = useState<Text | null>(null);
   const [failure, setFailure] = useState("");
   const show = async (): Promise<void> => {
     try {
-      setValue((await hf().call("kv.get", { key: name })).value ?? "");
+      setValue(await readValue(name));
     } catch (error) {
       setFailure(messageOf(error));
     }
@@ -40,10 +50,12 @@ const KeyTable = ({ records }: { readonly records: readonly ListedKey[] }) => (
       </tr>
     </thead>
     <tbody>
-      {records.map(({ key, modRevision }) => (
+      {records.map(({ key, lock, modRevision }) => (
         <tr key={String(key)}>
           <td data-label="" class="name">
             <UserText text={key} />
+            {key === "" && <span class="soft">(empty name; the full name is {PREFIX})</span>}
+            {lock === "" && <span class="soft"> (for a lock outside this namespace)</span>}
           </td>
           <td data-label="Value">
             <KeyValue name={key} />
@@ -79,7 +91,7 @@ function Page({ prefix, showsLocks, pages, turn }: PageProps) {
     <>
       {records.length > 0 && <KeyTable records={records} />}
       {records.length + hidden === 0 && (
-        <Empty>{prefix === "" ? "There are no keys." : "No matching keys."}</Empty>
+        <Empty>{prefix === "" ? `There are no keys${HERE}.` : "No matching keys."}</Empty>
       )}
       <div class="row pager">
         <span class="soft">

@@ -1,6 +1,8 @@
 /** Lists the locks, starting with the lock that has the longest wait. */
+
 import type { Holder, WireForm, WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { type Reading, useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Age, Empty, Named, Owner, Shown } from "../parts.js";
 import { countText, numberText } from "../words.js";
 import { ListHead, Pager } from "./list.js";
@@ -96,7 +98,7 @@ export function LocksView({ search, skip }: { readonly search: string; readonly 
         <Shown of={reading}>
           {({ locks, more, total }) =>
             locks.length === 0 && skip === 0 ? (
-              <Empty>{search === "" ? "No lock is held." : "No matching locks."}</Empty>
+              <Empty>{search === "" ? `No lock is held${HERE}.` : "No matching locks."}</Empty>
             ) : (
               <>
                 <LockTable locks={locks} />

@@ -1,4 +1,5 @@
 /** Lists the cluster's members and their problems. */
+import { isOfCluster } from "../actions/diagnosis-actions.js";
 import { useRead } from "../live.js";
 import { Card, Command, Shown, UserText } from "../parts.js";
 import { Findings } from "./findings.js";
@@ -25,7 +26,7 @@ export function MembersView() {
       <ListHead view="members" title="Members" />
       <Shown of={diagnosis}>
         {({ findings }) => {
-          const own = findings.filter(({ kind }) => kind === "member" || kind === "cluster");
+          const own = findings.filter(({ kind }) => isOfCluster(kind));
           return (
             own.length > 0 && (
               <div class="card">

@@ -1,6 +1,8 @@
 /** The overview: problems that need attention, followed by the first entries of each list. */
+
 import type { ComponentChildren } from "preact";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
 import { shown } from "../words.js";
@@ -36,7 +38,7 @@ const Part = ({ view, title, isEmpty, children }: PartProps) =>
   );
 
 const First = () => (
-  <Card title="No activity yet">
+  <Card title={`No activity${HERE} yet`}>
     <p>Acquire a lock to see it here:</p>
     <Command text="holdfast lock jobs/42 -- sleep 60" />
   </Card>

@@ -1,9 +1,11 @@
 /** The problems in the overview: their counts, and one line for each that opens its details. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
 import type { Finding } from "../actions/diagnosis-actions.js";
 import { jobTime, withJobTimes } from "../job-times.js";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Age, Card, Shown, UserText } from "../parts.js";
 import { countText, shown, timeText } from "../words.js";
 import { Explanation, FindingBody, KINDS, keyOf, SEVERITIES, Subject } from "./findings.js";
@@ -107,7 +109,7 @@ export const Problems = () => (
       total === 0 ? (
         <p class="lead">
           <span class={cluster.hasLeader ? "dot ok" : "dot bad"} />{" "}
-          {cluster.hasLeader ? "Nothing needs attention." : "This node knows no leader."}
+          {cluster.hasLeader ? `Nothing needs attention${HERE}.` : "This node knows no leader."}
         </p>
       ) : (
         <Card title="Needs attention">

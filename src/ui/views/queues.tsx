@@ -1,6 +1,8 @@
 /** The work queues with their workers. */
+
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { type Reading, useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Age, Empty, Named, Shown } from "../parts.js";
 import { countText, numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
@@ -81,7 +83,7 @@ export function QueuesView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ queues, more }) =>
             queues.length === 0 ? (
-              <Empty>{search === "" ? "There are no queues." : "No matching queues."}</Empty>
+              <Empty>{search === "" ? `There are no queues${HERE}.` : "No matching queues."}</Empty>
             ) : (
               <>
                 <QueueTable queues={queues} />

@@ -1,7 +1,9 @@
 /** The notice above every view that the cluster was restored. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { hf } from "../connection.js";
 import { nowMs, useRead } from "../live.js";
+import { isInNamespace } from "../namespace.js";
 import { Link } from "../parts.js";
 import { listOf } from "../route.js";
 import { useRepeated } from "../slow-read.js";
@@ -24,9 +26,9 @@ function Notice({ restore, readAtMs }: Props) {
       aria-label="Restore"
     >
       <p>
-        <strong>The cluster was restored</strong> on {dateTimeText(atMs)} from{" "}
-        {isForced === true ? "one member" : "a backup"}. Its data is from {dateTimeText(dataAtMs)},
-        and any later changes are lost.
+        <strong>The {isInNamespace && "whole "}cluster was restored</strong> on {dateTimeText(atMs)}{" "}
+        from {isForced === true ? "one member" : "a backup"}. Its data is from{" "}
+        {dateTimeText(dataAtMs)}, and any later changes are lost.
       </p>
       {quietMs > 0 && (
         <p>
@@ -40,6 +42,8 @@ function Notice({ restore, readAtMs }: Props) {
             Sequences are held.
           </Link>{" "}
           A sequence issues no numbers until it is set, even if it is new.
+          {isInNamespace &&
+            " The hold covers all namespaces, but each namespace lists only its own sequences."}
         </p>
       )}
     </section>

@@ -4,6 +4,7 @@ import type { WireResultOf } from "holdfast-protocol";
 import { isAccessKnown } from "../access.js";
 import { hasLeader, hf } from "../connection.js";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Command, Empty, Shown, UserText } from "../parts.js";
 import { useRepeated } from "../slow-read.js";
 import { asText, commandText, numberText } from "../words.js";
@@ -86,7 +87,9 @@ function SequenceList({ search, after = "" }: Props) {
             <SequenceTable rows={sequences} />
           ) : (
             <Empty>
-              {search === "" && after === "" ? "There are no sequences." : "No matching sequences."}
+              {search === "" && after === ""
+                ? `There are no sequences${HERE}.`
+                : "No matching sequences."}
             </Empty>
           )}
           <NamePager

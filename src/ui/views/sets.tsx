@@ -1,6 +1,8 @@
 /** The list of partition sets. */
+
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
+import { HERE } from "../namespace.js";
 import { Empty, Named, Shown } from "../parts.js";
 import { numberText, shown } from "../words.js";
 import { ListHead, More } from "./list.js";
@@ -58,7 +60,9 @@ export function SetsView({ search }: { readonly search: string }) {
         <Shown of={reading}>
           {({ sets, more }) =>
             sets.length === 0 ? (
-              <Empty>{search === "" ? "There are no partition sets." : "No matching sets."}</Empty>
+              <Empty>
+                {search === "" ? `There are no partition sets${HERE}.` : "No matching sets."}
+              </Empty>
             ) : (
               <>
                 <SetTable sets={sets} />
