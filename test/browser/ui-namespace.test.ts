@@ -95,14 +95,17 @@ test("a proxy's prefix is no part of the namespace, even if it contains /ns/", a
   expect(await page.evaluate(text(".namespace"))).toBe("");
 });
 
-test("a tab does not fail over if a proxy changes its namespace", async () => {
+test("a tab keeps the namespace that a proxy has chosen when it fails over", async () => {
   const { url, stop } = await proxy("/ns/other", PATH);
-  await open(`${url}/ui?list=members`);
-  await shows("table", "leader");
+  await open(`${url}/ui?list=locks`);
+  await shows(".namespace strong", NAMESPACE);
+  await shows("table", "deploy");
   await painted();
   stop();
-  await shows("[role=alert]", "The node is not responding");
-  expect(await page.evaluate(text("[role=alert]"))).not.toContain("another member");
+  await root.call("lock.acquire", { name: `${NAMESPACE}/later`, ttlMs: 600_000 });
+  await shows("table", "later");
+  expect(await page.evaluate(text("table"))).not.toContain(NAMESPACE);
+  await root.call("kv.delete", { prefix: `${NAMESPACE}/later/`, locks: true });
 });
 
 test("after a login and a failover, a break affects only the namespace's lock", async () => {

@@ -37,7 +37,10 @@ const failoverOrigins = ({ coordinator }: ApiContext): string[] =>
 export function addWebUi(app: FastifyInstance, context: ApiContext): void {
   const files = new BuiltFiles();
   for (const [url, file] of Object.entries(FILES)) {
-    const serve = (_request: FastifyRequest, reply: FastifyReply): void => {
+    const serve = (request: FastifyRequest, reply: FastifyReply): void => {
+      // The page needs this path on other members, and a proxy may have changed its URL.
+      const path = namespacePathOf(request.originalUrl);
+      if (path !== "") void reply.header("holdfast-namespace-path", path);
       if (files.send(reply, `ui/${file}`, failoverOrigins(context))) return;
       const message = "this node was built without the web UI; run npm run build";
       sendFailure(context, reply, { code: "NOT_FOUND", message });

@@ -56,6 +56,8 @@ class Inward implements Visitor {
       span["toEnd"] = undefined;
       span["rangeEnd"] = endOf(this.#prefix);
     }
+    // A list of names omits the empty name, which only a caller outside can have created.
+    if (isFilterable) span["after"] ??= this.#prefix;
     if (span["prefix"] !== undefined || span["key"] !== undefined) return;
     span["prefix"] = this.#prefix;
     // A list without a prefix omits the names that the caller may not see, instead of failing.

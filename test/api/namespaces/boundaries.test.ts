@@ -106,6 +106,12 @@ test("the requests of the lock with the namespace's own name are marked with an 
   expect(inside.call("kv.delete", { prefix: "" }).ok).toMatchObject({ deleted: 0 });
 });
 
+test("a queue whose full name is the namespace's prefix is not listed", () => {
+  const { root, inside } = world();
+  for (const name of ["a/b/", "a/b/q"]) root.call("queue.push", { name, value: "" });
+  expect(inside.call("queue.list").ok.queues).toMatchObject([{ name: "q" }]);
+});
+
 test("roles have full names, and a list without a prefix shows what the user may see", () => {
   const { s, root, inside } = world();
   for (const name of ["mine/q", "theirs/q"]) inside.call("queue.push", { name, value: "" });
