@@ -73,6 +73,7 @@ class Driver:
             "user": command.get("user"),
             "password": command.get("password"),
             "preferred_endpoints": command.get("preferredEndpoints"),
+            "discover": command.get("discover"),
             "tls": Tls() if command.get("tls") else None,
             "labels": command.get("labels"),
         }
@@ -160,6 +161,9 @@ class Driver:
     async def do_clear(self, command: dict[str, Any]) -> None:
         params = {name: command[name] for name in ("prefix", "locks") if name in command}
         await self.clients[command["client"]].call("kv.delete", params)
+
+    async def do_clearNamespace(self, command: dict[str, Any]) -> Any:
+        return await self.clients[command["client"]].clear_namespace(command.get("force", False))
 
     async def do_latch(self, command: dict[str, Any]) -> None:
         await self.clients[command["client"]].latch(command["key"], 1).count_down()

@@ -15,7 +15,7 @@ from typing import Callable, Union
 
 from ._core.address_rules import AddressRules, HostPattern, patterns_of
 from ._core.discovery import Memory
-from ._core.endpoints import LOCAL, preferred_among, shown, urls_of
+from ._core.endpoints import LOCAL, namespace_of, preferred_among, shown, urls_of
 from ._core.text import without_invisible
 from ._durations import Duration, ms_of
 from ._files import is_private_ca, read_token
@@ -45,9 +45,17 @@ class Tls:
     server_name: str | None = None
 
 
+@dataclass
+class _LastUse:
+    """Survives a fork and a change of the event loop, after which a client connects again."""
+
+    settings: Settings | None = None
+
+
 @dataclass(frozen=True)
 class Settings:
     urls: list[str]
+    namespace: str | None
     is_guess: bool
     ttl: float
     margin: float | None
@@ -65,6 +73,7 @@ class Settings:
     aborts_on_failure: bool = True
     hook: Hook | None = None
     discovered: Memory = field(default_factory=Memory)
+    last_use: _LastUse = field(default_factory=_LastUse, repr=False, compare=False)
     #: The context of the call to `connect`, in which a token or password function runs.
     variables: Context = field(default_factory=copy_context)
 
@@ -73,13 +82,26 @@ class Settings:
         return callable(self.secret)
 
     def at_first_use(self) -> Settings:
-        """Picks up ``HOLDFAST_ENDPOINTS`` if it was set after `connect`, as test fixtures do."""
+        """Picks up ``HOLDFAST_ENDPOINTS`` if it was set after `connect`, as test fixtures do.
+
+        A client that has used a namespace stays in it, even if the variable changes again.
+        """
+        used = self.last_use.settings
+        if used is None or used.namespace is None:
+            used = self.last_use.settings = self._with_environment()
+        return used
+
+    @property
+    def current_namespace(self) -> str | None:
+        return (self.last_use.settings or self._with_environment()).namespace
+
+    def _with_environment(self) -> Settings:
         endpoints = os.environ.get("HOLDFAST_ENDPOINTS")
-        if self.is_guess and endpoints:
-            urls = urls_of(endpoints, self.tls is not None)
-            preferred = preferred_among(urls, _preferred(), self.tls is not None)
-            return replace(self, urls=urls, preferred=preferred, is_guess=False)
-        return self
+        if not (self.is_guess and endpoints):
+            return self
+        urls, namespace = urls_of(endpoints, self.tls is not None), namespace_of(endpoints)
+        preferred = preferred_among(urls, namespace, _preferred(), self.tls is not None)
+        return replace(self, urls=urls, namespace=namespace, preferred=preferred, is_guess=False)
 
     def warn_of_plain_text(self) -> None:
         """This is no error, because clients list both kinds of endpoints during a move to TLS."""
@@ -146,10 +168,11 @@ def settings_from(
     if preferred_endpoints is None:
         # The variable refers to the endpoints in the environment, which the caller may replace.
         preferred_endpoints = "" if endpoints else _preferred()
-    urls = urls_of(told or LOCAL, tls is not None)
+    urls, namespace = urls_of(told or LOCAL, tls is not None), namespace_of(told or LOCAL)
     return Settings(
         urls=urls,
-        preferred=preferred_among(urls, preferred_endpoints, tls is not None),
+        namespace=namespace,
+        preferred=preferred_among(urls, namespace, preferred_endpoints, tls is not None),
         finishes_on_close=finish_on_close,
         aborts_on_failure=abort_on_failure,
         is_guess=not told,

@@ -9,6 +9,7 @@ __all__ = [
     "HoldfastError",
     "LockHeld",
     "LockLost",
+    "NamespaceInUse",
     "OutcomeUnknown",
     "RunStopped",
     "Stuck",
@@ -123,6 +124,13 @@ class RunStopped(LockLost):
         self.why = why
 
 
+class NamespaceInUse(HoldfastError):
+    """The namespace contains held locks or running work, so clearing it needs ``force=True``.
+
+    ``details`` contains the numbers of ``locks``, ``runs``, ``claims`` and ``workers``.
+    """
+
+
 class Stuck(RuntimeError):
     """A handler is still running although its claim has ended.
 
@@ -147,6 +155,8 @@ def error_from(wire: Mapping[str, Any]) -> HoldfastError:
         return LockHeld(message, **fields)
     if code == "WAIT_TIMEOUT":
         return WaitTimeout(message, **fields)
+    if code == "NAMESPACE_IN_USE":
+        return NamespaceInUse(message, **fields)
     if fields["outcome"] == "unknown":
         return OutcomeUnknown(message, **fields)
     if code in TRANSIENT:

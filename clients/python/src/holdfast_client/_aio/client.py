@@ -30,6 +30,7 @@ from .job_control import list_jobs
 from .job_worker import JobWorker, Workers
 from .kv import Kv
 from .lock import Lock
+from .namespace import clear_namespace
 from .own_session import SessionOf, lock_on, semaphore_on
 from .partitions import Partitions
 from .queue import Queue
@@ -68,6 +69,8 @@ def connect(
     to a node on this machine. If neither `token` nor `user` is given, credentials are read from
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``.
+
+    A path on all endpoints, such as ``/ns/staging/billing``, selects a namespace for all names.
 
     If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
     lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
@@ -416,6 +419,19 @@ class Client(HidesInternals):
             if not ok.get("more") or following is None:
                 return
             params["after"] = following
+
+    @property
+    def namespace(self) -> str | None:
+        """The namespace that the endpoints select, such as ``staging/billing``, or None."""
+        return self._settings.current_namespace
+
+    async def clear_namespace(self, force: bool = False) -> dict[str, int]:
+        """Deletes everything in the client's namespace, and returns the counts by kind.
+
+        Raises :class:`NamespaceInUse` if locks are held or work is running, unless `force` is set.
+        The deletion is not atomic. After :class:`OutcomeUnknown`, call this method again to finish.
+        """
+        return await clear_namespace(self.context, force)
 
     @property
     def state(self) -> str:

@@ -74,6 +74,7 @@ class Context:
     @cached_property
     def engine(self) -> Engine:
         settings = self.settings.at_first_use()
+        self.platform.namespace = settings.namespace
         settings.warn_of_plain_text()
         engine = Engine(
             self.platform,

@@ -12,6 +12,7 @@ import time
 from functools import cached_property, partial
 from typing import Any, Callable
 
+from .._core.endpoints import in_namespace
 from .._core.platform import Cancel, WireEvents
 from .._settings import Settings, authorization
 from .lookup import Known
@@ -42,6 +43,7 @@ class AsyncioPlatform:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
+        self.namespace = settings.namespace
         self.is_bound = False
         self.on_bound: list[Callable[[], None]] = []
         self.has_new_tokens = settings.has_new_tokens
@@ -91,7 +93,7 @@ class AsyncioPlatform:
         return self._random.random()
 
     def dial(self, url: str, events: WireEvents) -> Socket:
-        tls = self._settings.tls
+        url, tls = in_namespace(url, self.namespace), self._settings.tls
         socket = contextvars.Context().run(
             Socket, url, events, tls, self._resolve, self._known, events.sends_token
         )

@@ -19,6 +19,7 @@ from websockets.protocol import State
 from websockets.typing import Subprotocol
 from websockets.uri import parse_uri
 
+from .._core.endpoints import namespace_in
 from .._core.platform import Fields, WireEvents
 from .._files import tls_context
 from .._settings import Tls
@@ -32,6 +33,8 @@ NEXT_ADDRESS_AFTER = 0.25
 BUFFER_BYTES = 65_536
 #: Timeouts and rate limits are temporary. Other 4xx responses are permanent.
 _PASSING = (408, 425, 429)
+#: The start of the message with which a node of 0.12.0 rejects the path of a namespace.
+_UNKNOWN_PATH = "this path does not accept WebSockets"
 _DATA = (Opcode.TEXT, Opcode.BINARY, Opcode.CONT)
 #: The loops of these modules resolve names in a thread pool that the application can fill.
 _POOLED_RESOLVERS = ("asyncio.base_events", "uvloop.loop")
@@ -208,13 +211,13 @@ class Socket(asyncio.BufferedProtocol):
                 self.partial_bytes = 0
                 self._events.on_open()
         if self._protocol.handshake_exc is not None:
-            self._end(*_refused(self._protocol.handshake_exc))
+            self._end(*_refused(self._protocol.handshake_exc, self._uri.path))
             self.close()
 
     def eof_received(self) -> None:
         self._protocol.receive_eof()
         if self._protocol.handshake_exc is not None:
-            self._end(*_refused(self._protocol.handshake_exc))
+            self._end(*_refused(self._protocol.handshake_exc, self._uri.path))
 
     def connection_lost(self, _error: Exception | None) -> None:
         self._end(self._protocol.close_reason or "the connection was closed", None)
@@ -294,7 +297,7 @@ def _explained(error: Exception) -> tuple[str, bool]:
     return str(error) or type(error).__name__, False
 
 
-def _refused(error: Exception) -> tuple[str, Fields | None]:
+def _refused(error: Exception, path: str) -> tuple[str, Fields | None]:
     """Interprets the response of a server that did not accept the WebSocket upgrade."""
     if not isinstance(error, InvalidStatus):
         return f"it is not a Holdfast node, or a proxy in front of it failed: {error}", None
@@ -306,6 +309,8 @@ def _refused(error: Exception) -> tuple[str, Fields | None]:
         pass
     if isinstance(told, dict) and "message" in told:
         reason = str(told["message"])
+        if reason.startswith(_UNKNOWN_PATH) and (namespace := namespace_in(path)):
+            reason = f'the namespace "{namespace}" needs nodes of 0.13.0 or later; upgrade the node'
     else:
         reason = f"HTTP {status} instead of a WebSocket upgrade; check the endpoint and any proxy"
         told = {"code": "UNAVAILABLE"}

@@ -14,7 +14,7 @@ from ipaddress import IPv4Address, IPv6Address
 from typing import Callable, NamedTuple, Union
 
 from ..errors import HoldfastError, invalid
-from .endpoints import urls_of
+from .endpoints import namespace_of, urls_of
 
 #: A name in lowercase, or an IP address as a number. IPv4 is mapped into IPv6 as ::ffff:a.b.c.d.
 Host = Union[str, int]
@@ -96,13 +96,14 @@ class Address(NamedTuple):
 
 def address_of(text: str) -> Address | None:
     """Parses an endpoint or one of the client's WebSocket URLs. Returns None if it is invalid."""
+    endpoint = text.strip().lower().removesuffix("/v1/ws")
     try:
-        url = urls_of(text.strip().lower().removesuffix("/v1/ws"))[0]
+        url, namespace = urls_of(endpoint)[0], namespace_of(endpoint)
     except HoldfastError:
         return None
     name, _, port = url.split("/")[2].rpartition(":")
     host = _host(name)
-    if host is None or int(port) == 0 or "," in text:
+    if host is None or int(port) == 0 or "," in text or namespace is not None:
         return None
     return Address(url, url.startswith("wss:"), host, int(port))
 

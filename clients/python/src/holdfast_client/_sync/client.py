@@ -60,6 +60,8 @@ def connect(
     ``HOLDFAST_AUTH_TOKEN``, ``HOLDFAST_AUTH_TOKEN_FILE``, or ``HOLDFAST_USER`` and
     ``HOLDFAST_PASSWORD``.
 
+    A path on all endpoints, such as ``/ns/staging/billing``, selects a namespace for all names.
+
     If this process crashes, its locks expire after `ttl`. If keep-alives fail, the client reports a
     lock as lost `margin` before the lock can expire, which gives the work time to stop. `margin`
     defaults to a fifth of `ttl`.
@@ -300,6 +302,19 @@ class Client(Connection):
     def locks(self, prefix: str = "", owner: str | None = None) -> Iterator[dict[str, Any]]:
         """Yields the locks that have holders or waiters, sorted by name."""
         return Bridge(self, lambda hf: hf).each(lambda hf: hf.locks(prefix, owner))
+
+    @property
+    def namespace(self) -> str | None:
+        """The namespace that the endpoints select, such as ``staging/billing``, or None."""
+        return self._settings.current_namespace
+
+    def clear_namespace(self, force: bool = False) -> dict[str, int]:
+        """Deletes everything in the client's namespace, and returns the counts by kind.
+
+        Raises :class:`NamespaceInUse` if locks are held or work is running, unless `force` is set.
+        The deletion is not atomic. After :class:`OutcomeUnknown`, call this method again to finish.
+        """
+        return self.run(lambda hf: hf.clear_namespace(force))
 
     @property
     def state(self) -> str:
