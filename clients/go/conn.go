@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"runtime"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -63,7 +64,7 @@ func (c *Client) dial(ctx context.Context, endpoint int, open dialFunc) (*conn, 
 
 // dialWith is like dial, for a caller that has already obtained the token.
 func (c *Client) dialWith(ctx context.Context, endpoint int, token string, open dialFunc) (*conn, error) {
-	url := c.settings.Endpoints[endpoint]
+	url := endpointURL{c.settings.Endpoints[endpoint], c.settings.namespace}.String()
 	var socket net.Conn
 	transport := &http.Transport{
 		DisableKeepAlives: true,
@@ -92,7 +93,7 @@ func (c *Client) dialWith(ctx context.Context, endpoint int, token string, open 
 		},
 	})
 	if err != nil {
-		return nil, explainDial(err, response)
+		return nil, explainDial(err, response, c.settings.namespace)
 	}
 	ws.SetReadLimit(maxFrameBytes)
 	return &conn{
@@ -102,7 +103,7 @@ func (c *Client) dialWith(ctx context.Context, endpoint int, token string, open 
 }
 
 // explainDial replaces the long chain of messages in err with its cause and a remedy.
-func explainDial(err error, response *http.Response) error {
+func explainDial(err error, response *http.Response, namespace string) error {
 	var (
 		authority   x509.UnknownAuthorityError
 		certificate *tls.CertificateVerificationError
@@ -111,7 +112,7 @@ func explainDial(err error, response *http.Response) error {
 	)
 	switch {
 	case response != nil:
-		return explainResponse(response)
+		return explainResponse(response, namespace)
 	case errors.As(err, &authority):
 		return &refusal{"UNAVAILABLE", "its certificate is not signed by a trusted CA; provide " +
 			"the CA's certificate in HOLDFAST_CACERT or Options.TLS"}
@@ -126,7 +127,7 @@ func explainDial(err error, response *http.Response) error {
 	return err
 }
 
-func explainResponse(response *http.Response) error {
+func explainResponse(response *http.Response, namespace string) error {
 	status := response.StatusCode
 	r := &refusal{"UNAVAILABLE", fmt.Sprintf(
 		"HTTP %d instead of a WebSocket upgrade; check the endpoint and any proxy", status)}
@@ -135,6 +136,9 @@ func explainResponse(response *http.Response) error {
 		if body.Error != nil {
 			r = &refusal{body.Error.Code, body.Error.Message}
 		}
+	}
+	if namespace != "" && strings.HasPrefix(r.reason, unknownPath) {
+		r.reason = fmt.Sprintf("the namespace %q needs nodes of 0.13.0 or later; upgrade the node", namespace)
 	}
 	temporary := []int{http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests}
 	if status/100 != 4 || slices.Contains(temporary, status) {

@@ -56,6 +56,10 @@ var (
 	// another worker. The partition is still held, so the handler can save its progress.
 	ErrHandOver = errors.New("holdfast: the partition is being handed over; stop the work")
 
+	// ErrNamespaceInUse means that a namespace contains held locks or running work, so clearing it
+	// needs [ClearOptions.Force]. The error's details count the locks, runs, claims and workers.
+	ErrNamespaceInUse = errors.New("holdfast: the namespace is in use")
+
 	// ErrClosed means that the client was closed, or the [LiveMap], [Members] or [Registration]
 	// that reports the error.
 	ErrClosed = errors.New("holdfast: the client is closed")
@@ -110,6 +114,8 @@ func (e *Error) Is(target error) bool {
 		return target == ErrConditionFailed
 	case "HISTORY_GONE":
 		return target == ErrCompacted
+	case "NAMESPACE_IN_USE":
+		return target == ErrNamespaceInUse
 	case "SLOT_CLOSED", "SLOT_LATE":
 		return target == ErrFinished
 	}

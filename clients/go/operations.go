@@ -23,7 +23,7 @@ func traitsOf(op string) traits {
 		"sequence.list", "auth.status", "auth.whoami", "user.get", "user.list", "role.get",
 		"role.list", "token.list", "job.output", "job.preview", "queue.groups", "queue.tenants", "partition.list",
 		"partition.inspect", "diagnosis.mutes", "diagnosis.expectations", "recovery.get",
-		"cluster.releases", "queue.find":
+		"cluster.releases", "queue.find", "namespace.inspect":
 		return read
 	case "watch.start", "election.observe", "partition.observe":
 		return read | streamed
@@ -35,7 +35,7 @@ func traitsOf(op string) traits {
 		return once | local
 	case "cluster.finalize", "auth.login", "user.add", "user.password",
 		"auth.logout", "auth.configure", "user.remove", "user.grant", "user.revoke", "role.add",
-		"role.remove", "role.grant", "role.revoke", "token.create", "token.revoke":
+		"role.remove", "role.grant", "role.revoke", "token.create", "token.revoke", "namespace.clear":
 		return once
 	}
 	return 0

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"os/user"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,11 +23,14 @@ import (
 type Options struct {
 	// Endpoints lists the nodes as "http://host:port", "https://host:port" or "host:port". The
 	// default is HOLDFAST_ENDPOINTS, or else the nodes of "holdfast dev" on this machine.
+	//
+	// A path such as "/ns/staging/billing" selects a namespace for all names. It must be the same on
+	// all endpoints.
 	Endpoints []string
 
 	// PreferredEndpoints lists the endpoints that the client uses whenever it can, such as the nodes
-	// in its own zone. Each must be among the endpoints. If Endpoints is empty, the default is
-	// HOLDFAST_PREFERRED_ENDPOINTS.
+	// in its own zone. Each must be among the endpoints, but may omit the path. If Endpoints is
+	// empty, the default is HOLDFAST_PREFERRED_ENDPOINTS.
 	PreferredEndpoints []string
 
 	// FinishOnClose records the item or run of a handler as done if the handler returns nil during
@@ -91,6 +95,8 @@ var localEndpoints = []string{
 // settings are options that have been validated and completed with their defaults.
 type settings struct {
 	Options
+	// namespace is not part of Endpoints, which only identify nodes. dialWith adds it to every URL.
+	namespace string
 	// guessed is true if no endpoints were configured, so there may be no cluster at all.
 	guessed   bool
 	preferred []int // indexes into Endpoints; all endpoints if the user has no preference
@@ -151,7 +157,7 @@ func newSettings(o Options) (settings, error) {
 	return s, nil
 }
 
-func (s *settings) resolveEndpoints() (err error) {
+func (s *settings) resolveEndpoints() error {
 	given, preferred := strings.Join(s.Endpoints, ","), strings.Join(s.PreferredEndpoints, ",")
 	if len(s.Endpoints) == 0 {
 		given = os.Getenv("HOLDFAST_ENDPOINTS")
@@ -160,45 +166,73 @@ func (s *settings) resolveEndpoints() (err error) {
 			given = strings.Join(localEndpoints, ",")
 		}
 	}
-	if s.Endpoints, err = s.parseEndpoints(given); err != nil {
+	all, err := s.parseEndpoints(given)
+	if err != nil {
 		return err
-	}
-	if len(s.Endpoints) == 0 {
+	} else if len(all) == 0 {
 		return invalid("endpoints must contain at least one URL, such as http://127.0.0.1:2379")
+	}
+	s.Endpoints, s.namespace = nil, all[0].namespace
+	for _, e := range all {
+		if e.namespace != s.namespace {
+			return invalid("endpoints must be URLs with the same path (namespace), but %q and %q differ",
+				all[0], e)
+		}
+		if !slices.Contains(s.Endpoints, e.node) {
+			s.Endpoints = append(s.Endpoints, e.node)
+		}
 	}
 	wanted, err := s.parseEndpoints(preferred)
 	if err != nil {
 		return err
 	} else if len(wanted) == 0 {
-		wanted = s.Endpoints
+		wanted = all
 	}
-	for _, endpoint := range wanted {
-		i := slices.Index(s.Endpoints, endpoint)
-		if i < 0 {
-			return invalid("preferred endpoints must be among the endpoints; %q is not", endpoint)
+	for _, e := range wanted {
+		i := slices.Index(s.Endpoints, e.node)
+		if i < 0 || e.namespace != "" && e.namespace != s.namespace {
+			return invalid("preferred endpoints must be among the endpoints; %q is not", e)
 		}
-		s.preferred = append(s.preferred, i)
+		if !s.prefers(i) {
+			s.preferred = append(s.preferred, i)
+		}
 	}
 	return nil
 }
 
-// parseEndpoints parses a comma-separated list, and removes duplicates.
-func (s *settings) parseEndpoints(given string) (endpoints []string, _ error) {
+// An endpointURL is the result of parseEndpoint with a namespace, which may be empty.
+type endpointURL struct{ node, namespace string }
+
+func (e endpointURL) String() string {
+	if e.namespace == "" {
+		return e.node
+	}
+	return e.node + namespacePath + e.namespace
+}
+
+// endpointParts splits off the text after the port, which net/url would decode or partly ignore.
+var endpointParts = regexp.MustCompile(`(?s)^((?:[^/?#]*://)?[^/?#]*)(.*?)/?$`)
+
+// parseEndpoints parses a comma-separated list.
+func (s *settings) parseEndpoints(given string) (endpoints []endpointURL, _ error) {
+	const expected = "endpoints must be URLs like http://127.0.0.1:2379, not %q"
 	for _, text := range strings.Split(given, ",") {
 		if text = withoutInvisible(text); text == "" {
 			continue
 		}
-		url := text
-		if s.hasTLSOptions() && !strings.Contains(text, "://") {
-			url = "https://" + text
+		parts := endpointParts.FindStringSubmatch(text)
+		url, path := parts[1], parts[2]
+		if s.hasTLSOptions() && !strings.Contains(url, "://") {
+			url = "https://" + url
 		}
-		endpoint, ok := parseEndpoint(url)
+		node, ok := parseEndpoint(url)
 		if !ok {
-			return nil, invalid("endpoints must be URLs like http://127.0.0.1:2379, not %q", text)
+			return nil, invalid(expected, text)
 		}
-		if !slices.Contains(endpoints, endpoint) {
-			endpoints = append(endpoints, endpoint)
+		if problem := pathProblem(path); problem != "" {
+			return nil, invalid(expected+": %s", text, problem)
 		}
+		endpoints = append(endpoints, endpointURL{node, strings.TrimPrefix(path, namespacePath)})
 	}
 	return endpoints, nil
 }

@@ -26,7 +26,7 @@ type command struct {
 	Do, As, Client, Of                          string
 	Endpoints, PreferredEndpoints               []string
 	TokenFile, Op, Overlap, Group               string
-	All                                         bool
+	All, Force                                  bool
 	Lock, Key, Prefix, Queue, Job, Cron         string
 	Election, Tries                             string
 	Sequence                                    string
@@ -337,6 +337,8 @@ func (t *task) execute(
 		}
 		_, err := deletePrefix(ctx, c.Prefix)
 		return nil, err
+	case "clearNamespace":
+		return hf.ClearNamespace(ctx, holdfast.ClearOptions{Force: c.Force})
 	case "once":
 		run, err := c.schedule(hf).Claim(ctx, time.UnixMilli(*c.AtMs))
 		if errors.Is(err, holdfast.ErrHeld) || errors.Is(err, holdfast.ErrFinished) {
