@@ -80,6 +80,10 @@ test.each([
   ["ssh db flock /run/a.lock one", "ssh db flock /run/a.lock two"],
   ["holdfast lock a -- flock /run/a.lock one", "flock /run/a.lock holdfast lock a -- two"],
   ["holdfast lock a -- flock /a one", "holdfast --endpoints n1 --json lock a -- flock /a two"],
+  [
+    "HOLDFAST_ENDPOINTS=n1/ns/A holdfast lock a -- flock /a one",
+    "holdfast lock A/a -- flock /a two",
+  ],
   ["X='sh -c $X'; sh -c $X", `A=aa; ${"A=$A$A; ".repeat(40)}flock $A two`],
 ])("%s and %s are accepted", (...commands) => {
   expect(load(commands).jobs).toHaveLength(2);
@@ -91,6 +95,7 @@ test.each([
   ["a", "b", 'different names, "a" and "b"'],
   ["--wait 5s a", "--wait 5s b", 'different names, "a" and "b"'],
   ["-E 0 a", "-E 0 b", 'different names, "a" and "b"'],
+  ["a --endpoints n1/ns/A", "a --endpoints=n1/ns/B", 'different names, "A/a" and "B/a"'],
   ["$ONE", "$TWO", "different names"],
   ["a", `\${NAME:-a}`, "different names"],
   ["$HOLDFAST_JOB", "$HOLDFAST_JOB", "no common lock"],

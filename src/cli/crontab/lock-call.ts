@@ -1,9 +1,10 @@
 /** Reads a call of `holdfast lock` from the words of a crontab line. */
+import { prefixOf } from "../frame/endpoints.js";
 import { baseName } from "../job/shell-words.js";
 import { lockCommand } from "../lock/command.js";
 
 export interface ClusterLock {
-  /** The name, in which a variable with an unknown value stands for itself. */
+  /** The full name, in which a variable with an unknown value stands for itself. */
   readonly name: string;
   /** A semaphore with a single permit counts as exclusive. */
   readonly mode: "exclusive" | "shared" | "semaphore";
@@ -20,8 +21,19 @@ const OPTIONS_WITH_VALUE: ReadonlySet<string | undefined> = new Set(
   lockCommand([]).options.flatMap(({ required, long, short }) => (required ? [long, short] : [])),
 );
 
-/** Returns null unless the words from `start` on are `holdfast lock NAME… --`, with any options. */
-export function readLockCall(words: readonly string[], start: number): LockCall | null {
+/** A variable with an unknown value is assumed to contain the inherited endpoints. */
+const known = (endpoints: string | undefined): string | undefined =>
+  endpoints?.startsWith("$") && prefixOf(endpoints) === "" ? undefined : endpoints;
+
+/**
+ * Returns null unless the words from `start` on are `holdfast lock NAME… --`, with any options.
+ * `assigned` is the value that the crontab or the line gives HOLDFAST_ENDPOINTS.
+ */
+export function readLockCall(
+  words: readonly string[],
+  start: number,
+  assigned?: string,
+): LockCall | null {
   // The program can also be holdfast.cjs, holdfast@VERSION or $HOLDFAST.
   if (!/holdfast/i.test(baseName(words[start] ?? ""))) return null;
   const dashesAt = words.indexOf("--", start);
@@ -41,5 +53,8 @@ export function readLockCall(words: readonly string[], start: number): LockCall 
   if (subcommand !== "lock") return null;
   const isSemaphore = Number(options.get("--permits") ?? 1) !== 1;
   const mode = isSemaphore ? "semaphore" : options.has("--shared") ? "shared" : "exclusive";
-  return { locks: names.map(name => ({ name, mode })), dashesAt };
+  const prefix = prefixOf(
+    known(options.get("--endpoints")) ?? known(assigned) ?? process.env.HOLDFAST_ENDPOINTS,
+  );
+  return { locks: names.map(name => ({ name: prefix + name, mode })), dashesAt };
 }

@@ -104,7 +104,8 @@ function locksOfCommand(words: string[], text: string, shell: Shell, depth: numb
   for (let at = 0; at < words.length; at += 1) {
     const word = assumed[at] ?? "";
     const [, name, value = ""] = ASSIGNMENT.exec(words[at] ?? "") ?? [];
-    const call = name === undefined ? readLockCall(words, at) : null;
+    const endpoints = shell.variables.get("HOLDFAST_ENDPOINTS");
+    const call = name === undefined ? readLockCall(words, at, endpoints) : null;
     if (call !== null) {
       own.push(...call.locks.filter(({ name }) => !OWN_NAME.test(name) && !HOST_NAME.test(name)));
       at = call.dashesAt;
@@ -173,7 +174,7 @@ function whyNotExcluded(one: Use, other: Use): string | null {
     );
   let cause =
     `their holdfast locks have different names, "${one.guards[0]?.name}" and ` +
-    `"${other.guards[0]?.name}", so use the same NAME in each line`;
+    `"${other.guards[0]?.name}", so use the same NAME and namespace in each line`;
   for (const { name, mode } of one.guards)
     for (const theirs of other.guards.filter(lock => lock.name === name)) {
       if (mode === "semaphore" || theirs.mode === "semaphore")

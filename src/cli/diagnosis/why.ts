@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
+import { namespaceOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { describeQuiet } from "../frame/output/holders.js";
 import { sequencedTable } from "../frame/output/related-keys.js";
@@ -141,6 +142,9 @@ async function listAll(
   const list = await client.call("diagnosis.list", { limit: MOST });
   if (json) printJson(list);
   else print(describeFindings(list, terminalColumns(), await differ));
+  const namespace = namespaceOf(options.endpoints);
+  if (!json && namespace !== "")
+    print(`\nOnly the namespace ${namespace} and the cluster itself were checked.`);
   await referToManual(context, options, list.findings.slice(0, SHOWN));
   return hasProblem(list) ? EXIT.negative : EXIT.done;
 }
@@ -199,15 +203,15 @@ Exit codes: 0 no problem was found; 1 there is a problem, or the name is unknown
 or belongs only to keys.
 Notices do not count as problems, because they may be temporary or intended.
 Neither do muted findings; see holdfast mute and holdfast expect.
-The web UI shows the same findings at /ui on any client URL, and the manual
-explains them at /docs/reference/findings.html.`;
+The web UI shows the same findings at /ui after any endpoint, and the manual
+explains them at /docs/reference/findings.html on any client URL.`;
 
 export function why(): Command {
   const command = clusterCommand(
     "why",
     "Explain why a lock, queue or job is stuck, and what to do.",
   )
-    .argument("[name]", "default: list all problems of the cluster")
+    .argument("[name]", "default: list all problems")
     .option("--history", "list the findings of the last day that have passed")
     .addHelpText("after", HELP);
   return action<CommonOptions & { readonly history?: boolean }>(command, ([name], options) =>

@@ -24,6 +24,15 @@ const OPTIONS: Readonly<Record<string, string>> = {
   "-i": "pass the transaction as JSON, in a file or on standard input",
 };
 
+/** etcdctl would ignore the path of the endpoints, and use keys outside the namespace. */
+const NO_EQUIVALENT = "this option has no equivalent in a namespace";
+const NAMESPACE_OPTIONS: Readonly<Record<string, string>> = {
+  ...OPTIONS,
+  "--rev": "use --from with watch",
+  "--from-key": NO_EQUIVALENT,
+  "--prev-kv": NO_EQUIVALENT,
+};
+
 const TRY = "use --try";
 const EXCLUSIVE = "omit it, because locks are exclusive unless you use --shared";
 /** Matches the error that results from omitting `--` before the command to run. */
@@ -75,6 +84,7 @@ const GUESSES: ReadonlyMap<string, readonly [error: string, advice: string]> = n
       "use --cron with one time for each run that you want and the same expression on all hosts, and change all hosts between two runs",
     ],
   ],
+  ["clear", ["too many arguments", "the path of the endpoints selects the namespace"]],
   ["pause", ["unknown option '--why'", "use --reason"]],
   ["seq", ["too many arguments", "seq has no subcommands; see holdfast sequence --help"]],
 ]);
@@ -87,12 +97,18 @@ const appended = (message: string, advice: string): string =>
   `${message.trimEnd().replace(/\.$/, "")}: ${advice}\n`;
 
 /** Appends advice to commander's message. `isRunner` is true for commands that run CMD. */
-export function withAdvice(original: string, isRunner: boolean, commandName = ""): string {
+export function withAdvice(
+  original: string,
+  isRunner: boolean,
+  commandName = "",
+  isInNamespace = false,
+): string {
   const message = withoutValue(original);
   const guess = GUESSES.get(commandName);
   if (guess !== undefined && message.includes(guess[0])) return appended(message, guess[1]);
   const [, option = ""] = /unknown option '(--?[\w-]+)/.exec(message) ?? [];
-  const options = isRunner && Object.hasOwn(FLOCK_OPTIONS, option) ? FLOCK_OPTIONS : OPTIONS;
+  const usual = isInNamespace ? NAMESPACE_OPTIONS : OPTIONS;
+  const options = isRunner && Object.hasOwn(FLOCK_OPTIONS, option) ? FLOCK_OPTIONS : usual;
   const isUnmarked = UNMARKED.test(message);
   const advice = isUnmarked ? BEHIND : Object.hasOwn(options, option) ? options[option] : undefined;
   if (advice !== undefined) return appended(message, advice);

@@ -5,6 +5,7 @@
 import { Command, type CommanderError, Help, InvalidArgumentError, Option } from "commander";
 import { monthsAdvice, parseDuration, withoutInvisible } from "holdfast-protocol";
 import { type CommonOptions, errorDocument, misuseError, say } from "./context.js";
+import { namespaceOf } from "./endpoints.js";
 import { withAdvice, withoutValue } from "./other-options.js";
 import { EXIT, HELD_EXIT } from "./output/exit-codes.js";
 import { columnsOf, wrap } from "./output/terminal.js";
@@ -105,8 +106,11 @@ function writeMisuse({ code, message }: CommanderError, isRunner: boolean): void
 export function withUsageCode(command: Command, isRunner = false): Command {
   const isJson = isJsonAsked();
   command.configureOutput({
-    outputError: (message, write) =>
-      write(wrap(withAdvice(message, isRunner, command.name()), columnsOf(process.stderr))),
+    outputError(message, write) {
+      const isInNamespace = namespaceOf(command.opts<CommonOptions>().endpoints) !== "";
+      const advised = withAdvice(message, isRunner, command.name(), isInNamespace);
+      write(wrap(advised, columnsOf(process.stderr)));
+    },
   });
   if (isJson && isRunner) command.configureOutput({ writeErr: () => {} });
   return command.exitOverride(error => {
@@ -178,6 +182,15 @@ function withProofs(command: Command): Command {
   });
 }
 
+/** CMD would otherwise use the names that it is given, such as its lock's, in another namespace. */
+function passOnNamespace(command: Command): void {
+  const { endpoints } = command.opts<CommonOptions>();
+  const namespace = namespaceOf(endpoints);
+  if (namespace === "" || namespace === namespaceOf(process.env.HOLDFAST_ENDPOINTS)) return;
+  process.env.HOLDFAST_ENDPOINTS = endpoints;
+  delete process.env.HOLDFAST_PREFERRED_ENDPOINTS;
+}
+
 /** The heading in the help for the options that all cluster commands share. */
 const SHARED = "Common options:";
 
@@ -207,10 +220,14 @@ export function clusterCommand(name: string, description: string, isRunner = fal
   withProofs(command)
     .description(description)
     .addOption(
-      new Option("--endpoints <urls>", "comma-separated URLs of the nodes")
+      new Option(
+        "--endpoints <urls>",
+        "comma-separated URLs of the nodes; /ns/NAME selects a namespace",
+      )
         .argParser(endpoints)
         .env("HOLDFAST_ENDPOINTS"),
     )
+    .hook("preAction", passOnNamespace)
     .option("--json", "print the output as JSON")
     .addOption(new Option("--timeout <duration>", timeout).argParser(timeoutMs))
     .showHelpAfterError("(add --help to list the command's options)");

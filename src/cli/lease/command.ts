@@ -77,7 +77,7 @@ const row = (lease: ListedLease): string[] => [
 
 function list(): Command {
   return action<CommonOptions>(
-    clusterCommand("list", "List all leases.").alias("ls"),
+    clusterCommand("list", "List all leases, or those in use in the namespace.").alias("ls"),
     (_args, options) =>
       withContext(options, async ({ client, json, print, printJson }) => {
         const leases: ListedLease[] = [];
