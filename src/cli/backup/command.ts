@@ -5,6 +5,7 @@
  */
 import { Command } from "commander";
 import { type CommonOptions, complain, say } from "../frame/context.js";
+import { namespaceOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { printable } from "../frame/output/table.js";
 import {
@@ -37,6 +38,9 @@ function save(): Command {
         process.stdout.write(`${JSON.stringify({ file, sizeBytes, revision, endpoint })}\n`);
       else if (file !== "-")
         process.stdout.write(`saved revision ${revision} from ${endpoint}, ${sizeBytes} bytes\n`);
+      const namespace = namespaceOf(options.endpoints);
+      if (namespace !== "")
+        say(`the backup contains the whole cluster, not only the namespace ${namespace}`);
       return EXIT.done;
     }
     const { code, message, exitCode } = outcome.failure;

@@ -9,7 +9,9 @@ import {
   type WireResultOf,
 } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
+import { namespaceOf, rootOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
+import { rootOption } from "../frame/output/name-argument.js";
 import { table, terminalColumns, textOf } from "../frame/output/table.js";
 import { wrap } from "../frame/output/terminal.js";
 import { defaultAsker } from "../frame/owner.js";
@@ -27,6 +29,27 @@ interface UpdateOptions extends CommonOptions {
 const NEVER_RESTORED = "the cluster has no record of a restore";
 
 const paragraph = (text: string): string => wrap(text, terminalColumns());
+
+interface WholeCluster extends Context {
+  /** The option that suggested commands need in order to accept full names. Often empty. */
+  readonly root: string;
+}
+
+/** Leaves the namespace, because a restore's precautions apply to the names of all namespaces. */
+function onWholeCluster(
+  options: CommonOptions,
+  act: (context: WholeCluster) => Promise<number>,
+): Promise<number> {
+  const namespace = namespaceOf(options.endpoints);
+  const outside = namespace === "" ? options : { ...options, endpoints: rootOf(options.endpoints) };
+  return withContext(outside, context => {
+    if (namespace !== "")
+      context.say(
+        `recovery applies to the whole cluster, not only to the namespace ${namespace}, and shows full names`,
+      );
+    return act({ ...context, root: rootOption(options) });
+  });
+}
 
 const audited = ({ reason }: UpdateOptions) => ({
   by: defaultAsker(),
@@ -57,19 +80,19 @@ const quietText = ({ quietForMs }: Restore): string =>
 
 const SET = "holdfast seq NAME --set NUMBER --after-restore";
 
-const HOLD_ADVICE =
+const holdAdvice = (root: string): string =>
   "Sequences are held. Set each sequence that your programs use, even if it is not listed, to one " +
   "more than the highest number that your application has stored: " +
-  `${SET}. Then, or if you use no sequences, run holdfast recovery release-sequences. Until then, ` +
+  `${SET}${root}. Then, or if you use no sequences, run holdfast recovery release-sequences. Until then, ` +
   "queue items and runs that need a number fail, and can use up their attempts.";
 
-const heldQueuesText = (count: number): string =>
+const heldQueuesText = (count: number, root: string): string =>
   `the workers of ${plural(count, "queue")} with keepDeadMs have not run since the restore, so ` +
   "their sequences may be missing from the list; if you have set all their sequences, or they use " +
   "none, run release-sequences with --force; to let them run first, find the queues with holdfast " +
-  "why, and configure them with --keep-dead forever";
+  `why${root}, and configure them with --keep-dead forever`;
 
-async function showStatus({ client, json, print, printJson }: Context): Promise<number> {
+async function showStatus({ client, json, print, printJson, root }: WholeCluster): Promise<number> {
   const { restore } = await client.call("recovery.get", {});
   const isRecovering = restore !== undefined && (restore.holdsSequences || restore.quietForMs > 0);
   const sequences = isRecovering ? await unusedSequences(client) : [];
@@ -77,11 +100,11 @@ async function showStatus({ client, json, print, printJson }: Context): Promise<
   else if (restore === undefined) print(NEVER_RESTORED);
   else {
     const parts = [paragraph(`${restoreText(restore)} ${quietText(restore)}`)];
-    if (restore.holdsSequences) parts.push(paragraph(HOLD_ADVICE));
+    if (restore.holdsSequences) parts.push(paragraph(holdAdvice(root)));
     else if (isRecovering && restore.jumpingSequences !== undefined)
       parts.push(paragraph(jumpText(restore.jumpingSequences)));
     if (restore.heldQueues !== undefined)
-      parts.push(paragraph(`Note that ${heldQueuesText(restore.heldQueues)}.`));
+      parts.push(paragraph(`Note that ${heldQueuesText(restore.heldQueues, root)}.`));
     if (sequences.length > 0) parts.push(sequenceTable(sequences));
     print(parts.join("\n\n"));
   }
@@ -94,7 +117,7 @@ const status = (): Command =>
       "status",
       "Show the last restore, the quiet time and the unused sequences.",
     ).aliases(["show", "list"]),
-    (_, options) => withContext(options, showStatus),
+    (_, options) => onWholeCluster(options, showStatus),
   );
 
 const QUIET_HELP = `
@@ -117,7 +140,7 @@ function quietTime(): Command {
     .addHelpText("after", QUIET_HELP);
   return action<UpdateOptions>(command, ([duration = ""], options) => {
     const quietMs = quietMsOf(duration);
-    return withContext(options, async ({ client, json, print, printJson, say }) => {
+    return onWholeCluster(options, async ({ client, json, print, printJson, say }) => {
       const before = await client.call("recovery.get", {});
       if ((before.restore?.quietForMs ?? 0) === 0) {
         if (json) printJson(before);
@@ -140,11 +163,11 @@ function holdSequences(): Command {
     "reason to record in the audit log",
   );
   return action<UpdateOptions>(command, (_, options) =>
-    withContext(options, async ({ client, json, print, printJson, say }) => {
+    onWholeCluster(options, async ({ client, json, print, printJson, say, root }) => {
       const params = { holdSequences: true, ...audited(options) };
       const { restore } = await client.call("recovery.update", params);
       if (json) printJson({ restore });
-      else if (restore?.holdsSequences === true) print(paragraph(HOLD_ADVICE));
+      else if (restore?.holdsSequences === true) print(paragraph(holdAdvice(root)));
       else say(restore === undefined ? NEVER_RESTORED : "the quiet time has ended");
       return restore?.holdsSequences === true ? EXIT.done : EXIT.negative;
     }),
@@ -158,12 +181,17 @@ Afterwards, a sequence that the cluster does not know starts at 1, so first set
 every sequence that was created after the backup.`;
 
 /** Returns why the hold should not end yet, or null. */
-async function objectionToRelease({ client, json, print }: Context): Promise<string | null> {
+async function objectionToRelease({
+  client,
+  json,
+  print,
+  root,
+}: WholeCluster): Promise<string | null> {
   const held = (await unusedSequences(client)).filter(isHeld);
   if (held.length > 0) {
     if (!json) print(sequenceTable(held));
     return (
-      `${plural(held.length, "sequence")} must still be set; use ${SET}, ` +
+      `${plural(held.length, "sequence")} must still be set; use ${SET}${root}, ` +
       "or --force to continue at the numbers under NEXT"
     );
   }
@@ -174,11 +202,11 @@ async function objectionToRelease({ client, json, print }: Context): Promise<str
       "workers have not run since the restore, so their sequences may be missing from the list; " +
       "end the quiet time, let them run, and check holdfast recovery status, or use --force"
     );
-  return restore.heldQueues === undefined ? null : heldQueuesText(restore.heldQueues);
+  return restore.heldQueues === undefined ? null : heldQueuesText(restore.heldQueues, root);
 }
 
 /** The cluster cannot tell why an item has failed, so every queue with dead items is listed. */
-async function deadItemsText(client: Client): Promise<string> {
+async function deadItemsText({ client, root }: WholeCluster): Promise<string> {
   const queues = await allPages(
     async place => {
       const { queues: items, more } = await client.call("queue.list", place);
@@ -190,7 +218,7 @@ async function deadItemsText(client: Client): Promise<string> {
   if (rows.length === 0) return "";
   const advice =
     "These queues contain dead items, which may have failed because of the hold. Check their " +
-    "errors with holdfast queue items QUEUE --dead, and then use holdfast queue requeue.";
+    `errors with holdfast queue items QUEUE${root} --dead, and then use holdfast queue requeue${root}.`;
   return `\n\n${paragraph(advice)}\n\n${table(["QUEUE", "DEAD"], rows)}`;
 }
 
@@ -207,13 +235,13 @@ function releaseSequences(): Command {
     .option("--reason <text>", "reason to record in the audit log")
     .addHelpText("after", RELEASE_HELP);
   return action<UpdateOptions>(command, (_, options) =>
-    withContext(options, async context => {
+    onWholeCluster(options, async context => {
       const { client, json, print, printJson, say } = context;
       const objection = options.force === true ? null : await objectionToRelease(context);
       if (objection !== null) say(`nothing was released, because ${objection}`);
       else await release(client, options);
       if (json) printJson({ released: objection === null });
-      else if (objection === null) print(RELEASED + (await deadItemsText(client)));
+      else if (objection === null) print(RELEASED + (await deadItemsText(context)));
       return objection === null ? EXIT.done : EXIT.negative;
     }),
   );

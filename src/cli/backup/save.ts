@@ -11,7 +11,7 @@ import { resolve as absolute, dirname } from "node:path";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { HoldfastError } from "holdfast-client";
-import { DEFAULT_ENDPOINTS, parseEndpoint } from "holdfast-protocol";
+import { DEFAULT_ENDPOINTS, parseEndpoint, pathProblem } from "holdfast-protocol";
 import { FileError, writeDurably } from "../frame/durable-file.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { authorizationIn, certificates, completeLogin, hasTlsOptions } from "../frame/password.js";
@@ -133,7 +133,8 @@ export async function saveBackup(file: string, options: SaveOptions): Promise<Sa
     if (endpoint === "") continue;
     const parsed = parseEndpoint(endpoint, hasTlsOptions(process.env));
     if (parsed === null) {
-      const message = `"${endpoint}" is not a valid endpoint; use a URL such as http://127.0.0.1:2379`;
+      const advice = pathProblem(endpoint) ?? "use a URL such as http://127.0.0.1:2379";
+      const message = `"${endpoint}" is not a valid endpoint; ${advice}`;
       return { failure: { code: "INVALID_PARAMETER", message, exitCode: EXIT.usage } };
     }
     const path = `/v1/backup${options.local === true ? "?local=true" : ""}`;
