@@ -4,11 +4,12 @@
  */
 import { HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
+import { namespaceOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { endpointsOption, nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { type Deleted, deleteBelow, keyPages } from "./delete-below.js";
+import { type Deleted, deleteBelow, keyPages, OUTSIDE_LOCK } from "./delete-below.js";
 import {
   type Conditions,
   explainFailedCondition,
@@ -31,7 +32,9 @@ Locks, elections and job runs are stored as keys too. --prefix and --all skip
 them unless you add --locks, in which case the holders lose their locks and
 holdfast lock stops its CMD.
 The deletion takes several steps instead of being atomic if there are more than
-100,000 keys.`;
+100,000 keys.
+In a namespace, --all deletes only the namespace's keys. To delete its queues,
+jobs and other objects too, use holdfast namespace clear.`;
 
 /** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
@@ -129,19 +132,26 @@ async function deleteMany(
   { heldBy }: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
+  const namespace = namespaceOf(options.endpoints);
   const result = await deleteBelow(client, {
+    isInNamespace: namespace !== "",
     prefix,
     locks: options.locks === true,
     guard: heldBy === undefined ? {} : { heldBy },
     onSteps: () => say("deleting in several steps, not atomically"),
   });
   const { deleted, lockKeysKept } = result;
-  const kept = lockKeysKept > 0 ? await locksBelow(context, prefix) : null;
+  const found = lockKeysKept > 0 ? await locksBelow(context, prefix) : [];
+  const inside = found.filter(name => name !== OUTSIDE_LOCK);
+  const hasOutside = inside.length < found.length;
+  const isOnlyOutside = options.locks === true || (hasOutside && inside.length === 0);
+  const kept = lockKeysKept === 0 || isOnlyOutside ? null : inside;
   if (json) printJson({ deleted, ...(kept === null ? {} : { locksKept: kept }) });
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);
-  else if (kept === null)
+  else if (lockKeysKept === 0)
     say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept !== null) say(keptText(kept));
+  if (hasOutside) say(`kept the keys of the lock ${namespace}, which is outside the namespace`);
   if (deleted > 0 && showsUndo(context))
     say(await undoTextOfMany(context, prefix, result, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;
