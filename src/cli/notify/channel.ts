@@ -21,6 +21,7 @@ export interface ClusterLabel {
   readonly name?: string | undefined;
   /** The host and port of the first endpoint. */
   readonly address: string;
+  readonly namespace?: string | undefined;
 }
 
 const MAX_SUMMARY_BYTES = 1_800;
@@ -71,9 +72,9 @@ export class Channel {
     nowMs: number,
   ): [full: Message, summary: Message, notice: Message] {
     const { clusterId } = this;
-    const { name, address } = this.#label;
+    const { name, address, namespace } = this.#label;
     const cluster = name ?? (clusterId === undefined ? address : `${clusterId} at ${address}`);
-    const layout = { cluster, clusterId, maxBytes: this.#format.maxTextBytes };
+    const layout = { cluster, clusterId, namespace, maxBytes: this.#format.maxTextBytes };
     const short = { ...layout, maxBytes: MAX_SUMMARY_BYTES, isSummary: true };
     return [
       messageOf(events, outputs, nowMs, layout),

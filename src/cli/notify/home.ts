@@ -10,6 +10,8 @@
  */
 import type { CallOptions, Client } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
+import { prefixOf } from "../frame/endpoints.js";
+import { rootOption } from "../frame/output/name-argument.js";
 import type { Announce } from "../held/messages.js";
 import { isUsed, NOTIFY_PREFIX, type Place } from "./store.js";
 
@@ -27,6 +29,8 @@ export interface HomeOptions {
   readonly group: string;
   /** By default, the team is the notifier's user. */
   readonly team?: string | undefined;
+  /** The client's endpoints. Roles contain full names, so they include the namespace. */
+  readonly endpoints?: string | undefined;
 }
 
 export interface Choice extends Place {
@@ -54,7 +58,11 @@ export class Home {
   /** The command that grants the permission for the group's keys. */
   get grant(): string {
     const prefix = this.#team === undefined ? this.#common : teamPrefix(this.#team);
-    return `holdfast role grant ROLE read,write ${prefix} --prefix`;
+    return `holdfast role grant ROLE read,write ${this.#fullName(prefix)} --prefix${rootOption(this.#options)}`;
+  }
+
+  #fullName(name: string): string {
+    return prefixOf(this.#options.endpoints) + name;
   }
 
   get #common(): string {
@@ -91,7 +99,7 @@ export class Home {
     const permissions = found.flatMap(role => role.permissions);
     return prefix =>
       (["read", "write"] as const).every(verb =>
-        permissions.some(one => one.verbs.includes(verb) && covers(one, prefix)),
+        permissions.some(one => one.verbs.includes(verb) && covers(one, this.#fullName(prefix))),
       );
   }
 
@@ -100,7 +108,7 @@ export class Home {
     this.#hasWarned = true;
     this.#options.announce(
       "warning",
-      `this notifier keeps its keys under ${this.#common}, which other teams' notifiers may share; ` +
+      `this notifier keeps its keys under ${this.#fullName(this.#common)}, which other teams' notifiers may share; ` +
         `after upgrading all its hosts, run "${this.grant}" and revoke the wider permission`,
     );
   }

@@ -6,6 +6,7 @@ import { type Event, MORE_PROBLEMS, TOKEN_EXPIRES, UNREACHABLE, within } from ".
 interface Origin {
   readonly cluster?: string | undefined;
   readonly clusterId?: string | undefined;
+  readonly namespace?: string | undefined;
 }
 
 export interface Layout extends Origin {
@@ -51,9 +52,17 @@ export function messageOf(
     return output === undefined ? event : { ...event, output };
   });
   const ageMs = nowMs - (events[0]?.createdAtMs ?? nowMs);
-  const { cluster, clusterId } = layout;
+  const { cluster, clusterId, namespace } = layout;
   const text = textOf(complete, ageMs, layout);
-  return { text, id: idOf(events) ?? "", cluster, clusterId, events: complete, ...NO_LINKS };
+  return {
+    text,
+    id: idOf(events) ?? "",
+    cluster,
+    clusterId,
+    namespace,
+    events: complete,
+    ...NO_LINKS,
+  };
 }
 
 const isOutage = ({ code }: Event): boolean => code === UNREACHABLE || code === "no-majority";
@@ -166,9 +175,10 @@ function endOf(first: Event, all: readonly Event[]): string {
 }
 
 function textOf(events: Message["events"], ageMs: number, layout: Layout): string {
-  const { cluster, maxBytes = MAX_TEXT_LENGTH, isSummary = false } = layout;
+  const { cluster, namespace, maxBytes = MAX_TEXT_LENGTH, isSummary = false } = layout;
+  const scope = namespace === undefined ? "" : `, namespace ${code(namespace)}`;
   const title =
-    cluster === undefined ? "" : `Cluster ${code(within(cluster, MAX_SHOWN_NAME_BYTES))}\n`;
+    cluster === undefined ? "" : `Cluster ${code(within(cluster, MAX_SHOWN_NAME_BYTES))}${scope}\n`;
   const room = maxBytes - Buffer.byteLength(title) - LAST_LINE_BYTES;
   const ends = new Map(events.filter(one => one.event === "ended").map(one => [one.problem, one]));
   const began = new Set(events.filter(one => one.event !== "ended").map(one => one.problem));

@@ -3,6 +3,7 @@ import { scryptSync } from "node:crypto";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { LIMITS } from "holdfast-protocol";
 import { misuseError } from "../frame/context.js";
+import { namespaceOf } from "../frame/endpoints.js";
 import { durationWithin } from "../frame/program.js";
 import type { Announce } from "../held/messages.js";
 import { Channel, type ClusterLabel, type Receiver } from "./channel.js";
@@ -121,7 +122,11 @@ function labelOf({ clusterName, endpoints = "localhost" }: NotifyOptions): Clust
     .trim()
     .replace(/^.*@|^\w+:\/\//, "")
     .split(/[,/?\s]/);
-  return { name: clusterName || undefined, address };
+  return {
+    name: clusterName || undefined,
+    address,
+    namespace: namespaceOf(endpoints) || undefined,
+  };
 }
 
 const commandReceiver =
@@ -231,6 +236,7 @@ export function notifierFor(
     only,
     heartbeat: heartbeat && new Heartbeat(heartbeat, CLOCK, host.announce),
     team: options.team,
+    endpoints: options.endpoints,
     settleMs: options.settle ?? DEFAULT_SETTLE_MS,
     unreachableMs: options.unreachable ?? DEFAULT_UNREACHABLE_MS,
     remindMs: options.remind ?? DEFAULT_REMIND_MS,
