@@ -110,6 +110,11 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => [(await import("./sequence/command.js")).sequence],
   },
   {
+    names: ["namespace"],
+    group: CLUSTER,
+    load: async () => [(await import("./namespace/command.js")).namespaceCommand],
+  },
+  {
     names: ["status"],
     group: CLUSTER,
     load: async () => (await import("./cluster/status.js")).clusterCommands,

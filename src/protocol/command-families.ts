@@ -22,6 +22,7 @@ export const COMMAND_FAMILIES: ReadonlyMap<string, CommandFamily> = new Map<stri
   ["job", { actsOnName: true, hasWorker: true, shownInUi: ["show", "logs", "list"] }],
   ["lease", { actsOnName: true }],
   ["member", {}],
+  ["namespace", {}],
   ["partitions", { actsOnName: true, hasWorker: true, shownInUi: ["show", "list"] }],
   ["queue", { actsOnName: true, hasWorker: true, shownInUi: ["tenants"] }],
   ["recovery", {}],

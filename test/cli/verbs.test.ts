@@ -12,7 +12,7 @@ test("every family has show, and every family with a collection has list", () =>
   const without = (verb: string): string[] =>
     families.filter(family => childOf(family, verb) === undefined).map(({ name }) => name);
   expect(without("show")).toEqual([]);
-  expect(without("list")).toEqual(["upgrade", "backup", "auth"]);
+  expect(without("list")).toEqual(["namespace", "upgrade", "backup", "auth"]);
 });
 
 test.each([
