@@ -83,6 +83,7 @@ const CLI: Order = [
   "notify",
   "lock",
   "crontab",
+  "namespace",
   "once",
   "partitions",
   "queue",

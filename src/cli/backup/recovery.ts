@@ -9,9 +9,8 @@ import {
   type WireResultOf,
 } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
-import { namespaceOf, rootOf } from "../frame/endpoints.js";
+import { namespaceOf, rootOf, rootOption } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
-import { rootOption } from "../frame/output/name-argument.js";
 import { table, terminalColumns, textOf } from "../frame/output/table.js";
 import { wrap } from "../frame/output/terminal.js";
 import { defaultAsker } from "../frame/owner.js";

@@ -4,9 +4,9 @@
  */
 import { HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
-import { namespaceOf } from "../frame/endpoints.js";
+import { endpointsOption, namespaceOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
-import { endpointsOption, nameArgument } from "../frame/output/name-argument.js";
+import { nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
 import { type Deleted, deleteBelow, keyPages, OUTSIDE_LOCK } from "./delete-below.js";

@@ -10,8 +10,9 @@ import {
   reportError,
   withContext,
 } from "../frame/context.js";
+import { endpointsOption } from "../frame/endpoints.js";
 import { EXIT, exitCodeOf } from "../frame/output/exit-codes.js";
-import { endpointsOption, nameArgument } from "../frame/output/name-argument.js";
+import { nameArgument } from "../frame/output/name-argument.js";
 import { action, clusterCommand, wholeNumber } from "../frame/program.js";
 import { Interruption } from "../frame/signals.js";
 import { deletedSince } from "./deleted-keys.js";

@@ -4,9 +4,8 @@ import { HoldfastError } from "holdfast-client";
 import { plural, type WireResultOf } from "holdfast-protocol";
 import { isConfirmed } from "../frame/confirmation.js";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
-import { namespaceOf, rootOf } from "../frame/endpoints.js";
+import { endpointsOption, namespaceOf, rootOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
-import { endpointsOption } from "../frame/output/name-argument.js";
 import { action, clusterCommand, familyCommand } from "../frame/program.js";
 
 type Contents = WireResultOf<"namespace.inspect">;

@@ -10,8 +10,7 @@
  */
 import type { CallOptions, Client } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
-import { prefixOf } from "../frame/endpoints.js";
-import { rootOption } from "../frame/output/name-argument.js";
+import { prefixOf, rootOption } from "../frame/endpoints.js";
 import type { Announce } from "../held/messages.js";
 import { isUsed, NOTIFY_PREFIX, type Place } from "./store.js";
 
