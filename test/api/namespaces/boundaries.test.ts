@@ -103,6 +103,7 @@ test("the requests of the lock with the namespace's own name are marked with an 
   root.call("lock.acquire", { name: "a/b", ttlMs: 60_000 });
   expect(inside.call("kv.range", { markLocks: true }).ok.records).toMatchObject([{ lock: "" }]);
   expect(inside.call("lock.list").ok.locks).toEqual([]);
+  expect(inside.call("lease.list").ok.leases).toEqual([]);
   expect(inside.call("kv.delete", { prefix: "" }).ok).toMatchObject({ deleted: 0 });
 });
 

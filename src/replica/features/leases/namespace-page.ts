@@ -2,7 +2,7 @@
 import {
   type LeaseDetails,
   type LeaseList,
-  leaseKeysBelow,
+  leaseKeysInside,
   listLeases,
 } from "../../../state/index.js";
 import { type PendingCall, withState } from "../../kernel/calls/call.js";
@@ -31,7 +31,7 @@ export function findPageInNamespace(
     let [last, keys] = [from, 0];
     for (const { lease, keyCount: allKeys } of page.leases) {
       if (keys >= KEYS_PER_STEP) break;
-      const keyCount = leaseKeysBelow(state, lease.id, prefix);
+      const keyCount = leaseKeysInside(state, prefix, lease.id);
       if (keyCount !== null && leases.length >= Math.min(limit, MAX_LEASES)) {
         done({ leases, more: true });
         return;

@@ -49,25 +49,6 @@ function viewBytes({ id, owner, labels }: Lease): number {
   return LEASE_BYTES + id.length + owner.length + labelBytes(labels);
 }
 
-/**
- * Returns the number of a lease's keys with this prefix. Returns null if the lease has no key,
- * claim or membership of a partition set there.
- */
-export function leaseKeysBelow(state: ReadonlyState, id: string, prefix: string): number | null {
-  const { leaseKeys, workQueues, partitions } = state;
-  const isBelow = (name: string): boolean => name.startsWith(prefix);
-  const isClaimBelow = (token: number): boolean => {
-    const item = workQueues.claimed(token);
-    return item !== undefined && isBelow(workQueues.ofItem(item).name);
-  };
-  const count = leaseKeys.sorted(id, isBelow).length;
-  const isUsed =
-    count > 0 ||
-    workQueues.tokensOf(id).some(isClaimBelow) ||
-    partitions.joinedBy(id).some(isBelow);
-  return isUsed ? count : null;
-}
-
 /** Returns as many of a lease's keys as fit in a response, in byte order, and their total count. */
 export function listLeaseKeys(state: ReadonlyState, id: string, prefix = ""): LeaseKeyList {
   const budget = new ByteBudget(state.limits.maxRangeBytes);

@@ -37,6 +37,28 @@ export function isLockInside(state: ReadonlyState, prefix: string, name: string)
   return runOfLock(state, state.lockQueues.get(name))?.job !== own;
 }
 
+/**
+ * Returns the number of a lease's keys inside. Returns null if the lease has no key, claim or
+ * membership of a partition set there.
+ */
+export function leaseKeysInside(
+  state: ReadonlyState,
+  prefix: string,
+  lease: string,
+): number | null {
+  const isInside = (key: string): boolean => {
+    if (!key.startsWith(prefix)) return false;
+    const lock = state.kv.get(key)?.request?.name;
+    return lock === undefined || isLockInside(state, prefix, lock);
+  };
+  const count = state.leaseKeys.sorted(lease, isInside).length;
+  const isUsed =
+    count > 0 ||
+    claimsOf(state, lease).some(({ queue }) => queue.startsWith(prefix)) ||
+    state.partitions.joinedBy(lease).some(name => name.startsWith(prefix));
+  return isUsed ? count : null;
+}
+
 /** Includes the mutes that have expired. The number of mutes is small. */
 export const mutesInside = (state: ReadonlyState, prefix: string): Mute[] =>
   state.mutes.values("", null).filter(({ subject, name }) => {
