@@ -11,7 +11,7 @@ func TestThePathSelectsTheNamespace(t *testing.T) {
 	longest := strings.Repeat("x", 127)
 	for endpoints, want := range map[string]string{
 		"a,b/": "", "a/ns/ns/V1/v1x/...": "ns/V1/v1x/...", "a/ns/" + longest: longest,
-		"A/ns/Team/b_1.x-y/, wss://[::1]:1/ns/Team/b_1.x-y": "Team/b_1.x-y",
+		"A/ns/Team/b_1.x-y, wss://[::1]:1/ns/Team/b_1.x-y": "Team/b_1.x-y",
 	} {
 		c := newClient(t, Options{Endpoints: []string{endpoints}})
 		wantEqual(t, "the namespace of "+endpoints, c.Namespace(), want)
@@ -20,8 +20,8 @@ func TestThePathSelectsTheNamespace(t *testing.T) {
 
 func TestAnInvalidPathIsRejectedWithItsCause(t *testing.T) {
 	for cause, cases := range map[string][]string{
-		"must select a namespace": {"a/x", "a/ns/", "a/NS/x", "a//", "a/%6Es/x"},
-		"must not be empty":       {"a/ns//x", "a/ns/x//y", "a/ns/x//"},
+		"must select a namespace": {"a/x", "a/NS/x", "a//", "a/%6Es/x"},
+		"must not be empty":       {"a/ns//x", "a/ns/x//y", "a/ns/x/", "a/ns/"},
 		`must not be "`:           {"a/ns/x/.", "a/ns/x/../y", "a/ns/v1"},
 		"may contain only":        {"a/ns/%41", "a/ns/é", "a/ns/x y", "a/ns/x\n/y", "a/ns/x://y"},
 		"query or a fragment":     {"a?", "a#/ns/x", "http://a/#", "a/ns/x?y", "a/ns/x#"},
@@ -70,4 +70,16 @@ func TestTwoNamespacesShareNoNamesAndAreClearedSeparately(t *testing.T) {
 	wantEqual(t, "the deleted locks and sequences", [2]int{deleted.Locks, deleted.Sequences}, [2]int{1, 1})
 	wantEqual(t, "the numbers after clearing", [2]int64{next(one), next(other)}, [2]int64{1, 2})
 	check(held.Release())
+}
+
+func TestAStepFromAnotherNamespaceIsRejected(t *testing.T) {
+	orders := newClient(t, Options{Endpoints: []string{"a/ns/orders"}})
+	mail := newClient(t, Options{Endpoints: []string{"a/ns/mail"}})
+	for _, step := range []Step{NewQueue[int](mail, "q").PushStep(1), mail.Sequence("s").NextStep()} {
+		must(mail.encodeSteps([]Step{step}))
+		_, err := orders.encodeSteps([]Step{step})
+		if err == nil || !strings.Contains(err.Error(), "another namespace") {
+			t.Errorf("the error for a %s step is %v", step.kind, err)
+		}
+	}
 }

@@ -211,7 +211,7 @@ func (e endpointURL) String() string {
 }
 
 // endpointParts splits off the text after the port, which net/url would decode or partly ignore.
-var endpointParts = regexp.MustCompile(`(?s)^((?:[^/?#]*://)?[^/?#]*)(.*?)/?$`)
+var endpointParts = regexp.MustCompile(`(?s)^((?:[^/?#]*://)?[^/?#]*)(?:/|(.*))$`)
 
 // parseEndpoints parses a comma-separated list.
 func (s *settings) parseEndpoints(given string) (endpoints []endpointURL, _ error) {

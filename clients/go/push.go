@@ -157,7 +157,8 @@ func (q *Queue[T]) PushStep(value T, options ...PushOption) Step {
 		return Step{err: invalid("PushHeldBy does not apply to a step; set Txn.HeldBy instead")}
 	}
 	item["name"] = q.name
-	return Step{kind: "push", params: item, err: q.completeItem(context.Background(), item, value)}
+	err := q.completeItem(context.Background(), item, value)
+	return Step{kind: "push", params: item, err: err, owner: q.c}
 }
 
 func applyPushOptions(options []PushOption) fields {

@@ -181,7 +181,7 @@ type Item[T any] struct {
 func (it *Item[T]) Ack(ctx context.Context, steps ...Step) error {
 	op, params := "queue.ack", it.reference()
 	if len(steps) > 0 {
-		encoded, err := encodeSteps(slices.Concat([]Step{{kind: "ack", params: params}}, steps))
+		encoded, err := it.c.encodeSteps(slices.Concat([]Step{{kind: "ack", params: params}}, steps))
 		if err != nil {
 			it.rejection.Store(&err)
 			return err

@@ -56,7 +56,9 @@ func (s *Sequence) NextForKey(ctx context.Context, key string, opts ...NumberOpt
 }
 
 // NextStep returns a step that allocates the next number as part of a transaction.
-func (s *Sequence) NextStep() Step { return Step{kind: "draw", params: fields{"name": s.name}} }
+func (s *Sequence) NextStep() Step {
+	return Step{kind: "draw", params: fields{"name": s.name}, owner: s.c}
+}
 
 func (s *Sequence) next(ctx context.Context, params fields) (int64, error) {
 	var result struct{ First int64 }

@@ -37,7 +37,8 @@ func CompareRevision(key, operator string, revision int64) Comparison {
 type Step struct {
 	kind   string
 	params fields
-	err    error // reported when the step is used
+	err    error   // reported when the step is used
+	owner  *Client // the client of the step's queue or sequence, if it has one
 }
 
 // PutStep sets the value of key. A transaction may put each key only once. The only options that
@@ -82,11 +83,15 @@ func DeletePrefixAndLocksStep(prefix string) Step {
 	return step
 }
 
-func encodeSteps(steps []Step) ([]fields, error) {
+func (c *Client) encodeSteps(steps []Step) ([]fields, error) {
 	encoded := make([]fields, len(steps))
 	for i, step := range steps {
 		if step.err != nil {
 			return nil, step.err
+		}
+		// The cluster would apply the step to the object of the same name in c's namespace.
+		if step.owner != nil && step.owner.Namespace() != c.Namespace() {
+			return nil, invalid("the step for %q is from a client in another namespace", step.params["name"])
 		}
 		encoded[i] = fields{step.kind: step.params}
 	}
@@ -118,7 +123,7 @@ type StepResult struct {
 
 // Txn executes a transaction. A false comparison is not an error; see [TxnResult.Succeeded].
 func (kv *KV) Txn(ctx context.Context, txn Txn) (TxnResult, error) {
-	steps, err := encodeSteps(slices.Concat(txn.Then, txn.Else))
+	steps, err := kv.c.encodeSteps(slices.Concat(txn.Then, txn.Else))
 	if err != nil {
 		return TxnResult{}, err
 	}

@@ -9,7 +9,9 @@ export const DEFAULT_ENDPOINTS: readonly string[] = [CLIENT_PORT, 22379, 32379].
   port => `http://127.0.0.1:${port}`,
 );
 
-const FORM = /^(?:(https?|wss?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^/:\s?#@]+)(?::(\d{1,5}))?(\/.*?)??\/?$/;
+/** A slash after a namespace is an empty segment, as from `/ns/ci/$RUN` with an unset variable. */
+const FORM =
+  /^(?:(https?|wss?):\/\/)?(\[[0-9a-fA-F:.]+\]|[^/:\s?#@]+)(?::(\d{1,5}))?(?:(\/.+)|\/)?$/;
 
 export interface Endpoint {
   readonly isSecure: boolean;

@@ -14,7 +14,7 @@ const connect = (endpoints: string) => connectOver(new Cluster().platform, endpo
 
 test.each([
   ["a,b:1/", ""],
-  ["a/ns/Staging/Billing/, https://b:1/ns/Staging/Billing", "Staging/Billing"],
+  ["a/ns/Staging/Billing, https://b:1/ns/Staging/Billing", "Staging/Billing"],
   ["[::1]:2/ns/ns/V1/ws", "ns/V1/ws"],
 ])("the endpoints %s select the namespace '%s'", (endpoints, namespace) => {
   expect(connect(endpoints).namespace).toBe(namespace);
@@ -25,6 +25,7 @@ test.each([
   ["a,b,c/ns/x", '"a" and "c/ns/x" have different paths'],
   ["a/ns/x,b/ns/X", "different paths"],
   ["a/staging", "a path must select a namespace"],
+  ["a/ns/x/", "must not be empty"],
   ["a/ns/x//y", "must not be empty"],
   ["a/ns/x/v1/ws", 'must not be "v1"'],
 ])("the endpoints %s are rejected", (endpoints, cause) => {
@@ -33,7 +34,7 @@ test.each([
 
 test("a preferred endpoint may omit the path, but must not have another path", () => {
   const urls = webSocketUrls("a/ns/X,b/ns/X");
-  expect(preferredAmong(urls, "B,A/ns/X/")).toEqual([1, 0]);
+  expect(preferredAmong(urls, "B,A/ns/X")).toEqual([1, 0]);
   expect(() => preferredAmong(urls, "b/ns/x")).toThrow("among the endpoints");
   expect(() => preferredAmong(webSocketUrls("a,b"), "b/ns/X")).toThrow("among the endpoints");
 });

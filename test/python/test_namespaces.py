@@ -22,7 +22,7 @@ def inside(cluster, namespace):
     ("endpoints", "namespace"),
     [
         ("a,b/", None),
-        ("a/ns/Team/b_1.x-y/, wss://[::1]:1/ns/Team/b_1.x-y", "Team/b_1.x-y"),
+        ("a/ns/Team/b_1.x-y, wss://[::1]:1/ns/Team/b_1.x-y", "Team/b_1.x-y"),
         ("a/ns/ns/V1/v1x/...", "ns/V1/v1x/..."),
         ("a/ns/" + "x" * 127, "x" * 127),
     ],
@@ -34,8 +34,8 @@ def test_the_path_selects_the_namespace(endpoints, namespace):
 @pytest.mark.parametrize(
     ("endpoints", "cause"),
     [
-        *((f"a{path}", "must select a namespace") for path in ["/x", "/ns/", "/NS/x", "//"]),
-        *((f"a/ns/{path}", "must not be empty") for path in ["/x", "x//y", "x//"]),
+        *((f"a{path}", "must select a namespace") for path in ["/x", "/NS/x", "//"]),
+        *((f"a/ns/{path}", "must not be empty") for path in ["/x", "x//y", "x/", ""]),
         *((f"a/ns/x/{segment}", f'must not be "{segment}"') for segment in [".", "..", "v1"]),
         *((f"a/ns/{path}", "may contain only") for path in ["%41", "é", "x y", "x\n/y", "x\\y"]),
         *((f"a{end}", "query or a fragment") for end in ["?", "#/ns/x", "/ns/x?y", "/ns/x#"]),

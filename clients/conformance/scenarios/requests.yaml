@@ -150,6 +150,7 @@
 
 - name: every message of a frame is processed, and unknown messages are ignored
   why: a node sends all its pending messages at once, and later releases may add events and fields
+  client: { ttlMs: 600000 }
   steps:
     - { call: one, do: acquire, lock: a }
     - { result: one }

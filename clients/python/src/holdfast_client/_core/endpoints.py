@@ -94,7 +94,7 @@ def _parse(text: str, usual_scheme: str) -> _Endpoint:
     found = _FORM.fullmatch(text)
     if found is None or int(found[3] or _PORT) > 65_535:
         raise invalid("endpoints", expected)
-    path = (found[4] or "").removesuffix("/")
+    path = "" if found[4] in (None, "/") else found[4]
     if path and (problem := _path_problem(path)):
         raise invalid("endpoints", f"{expected}: {problem}")
     scheme = "wss" if (found[1] or usual_scheme) in ("https", "wss") else "ws"

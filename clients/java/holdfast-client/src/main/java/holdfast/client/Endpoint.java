@@ -16,7 +16,7 @@ record Endpoint(boolean isSecure, String host, int port, String namespace) {
   private static final Pattern FORM =
       Pattern.compile(
           "(?is)(?:(?:http|ws)(s?)://)?([a-z0-9_.-]+|\\[[0-9a-f:.]+\\])(?::([0-9]{1,5}))?"
-              + "([/?#].*?)??/?");
+              + "(?:/|([/?#].*))?");
 
   private static final String NAMESPACE_PATH = "/ns/";
   private static final int MAX_NAMESPACE_LENGTH = 127;

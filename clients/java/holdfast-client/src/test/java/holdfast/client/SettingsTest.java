@@ -84,9 +84,9 @@ class SettingsTest {
   }
 
   @Test
-  void aNamespaceKeepsItsCaseAndMayEndWithASlash() {
+  void aNamespaceKeepsItsCase() {
     String path = "/ns/Ci/V1/a.b_c-" + "d".repeat(115);
-    assertThat(with("ENDPOINTS", "HTTP://A:1" + path + "/,[::1]" + path).settings().endpoints())
+    assertThat(with("ENDPOINTS", "HTTP://A:1" + path + ",[::1]" + path).settings().endpoints())
         .hasToString("[http://a:1" + path + ", http://[::1]:2379" + path + "]");
     assertInvalid(with("ENDPOINTS", "a:1" + path + "d"), "at most 127 characters");
   }
@@ -98,9 +98,9 @@ class SettingsTest {
           """
           a/holdfast | must select a namespace
           a// | must select a namespace
-          a/ns/ | must select a namespace
+          a/ns/ | must not be empty
           a/NS/x | must select a namespace
-          a/ns/x// | must not be empty
+          a/ns/x/ | must not be empty
           a/ns//x | must not be empty
           a/ns/./x | must not be "."
           a/ns/x/../y | must not be ".."
