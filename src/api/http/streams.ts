@@ -10,6 +10,7 @@ import {
   OPERATION_KINDS,
   type OperationName,
   type PushedEvent,
+  type WatchEvent,
   type WatchedChange,
 } from "holdfast-protocol";
 import { AssertionError } from "../../base/assert.js";
@@ -114,9 +115,10 @@ const valueBytesOf = (change: WatchedChange): number =>
 
 /**
  * The encoded messages of a watch's batch. The node passes the same list to watches that receive
- * the same changes, and an entry lasts only as long as the node refers to that list.
+ * the same changes, and an entry lasts only as long as the node refers to that list. Each namespace
+ * has its own messages.
  */
-const MESSAGES = new WeakMap<readonly WatchedChange[], string | Buffer>();
+const MESSAGES = new WeakMap<readonly WatchedChange[], Map<string, string | Buffer>>();
 
 class EventStream {
   readonly #context: ApiContext;
@@ -298,12 +300,13 @@ class EventStream {
 
   #emit(full: PushedEvent): void {
     if (this.#isOver || !("id" in full) || full.id !== this.#callId) return;
+    if (full.event === "watch") {
+      if (full.changes.length === 0) this.#write(`id: ${full.revision}\n\n`);
+      else this.#send(() => this.#messagesOf(full));
+      return;
+    }
     const event = this.#namespace === null ? full : this.#namespace.event(full);
     switch (event?.event) {
-      case "watch":
-        if (event.changes.length === 0) this.#write(`id: ${event.revision}\n\n`);
-        else this.#send(() => this.#messagesOf(event.changes));
-        return;
       case "observe":
         this.#message(null, event.revision, {
           revision: event.revision,
@@ -336,9 +339,12 @@ class EventStream {
   }
 
   /** Returns one message for each revision of a batch. */
-  #messagesOf(batch: readonly WatchedChange[]): string | Buffer {
-    const known = MESSAGES.get(batch);
+  #messagesOf(full: WatchEvent): string | Buffer {
+    const prefix = this.#namespace?.prefix ?? "";
+    const byPrefix = MESSAGES.get(full.changes) ?? new Map<string, string | Buffer>();
+    const known = byPrefix.get(prefix);
     if (known !== undefined) return known;
+    const { changes: batch } = (this.#namespace?.event(full) ?? full) as WatchEvent;
     const messages: (string | Buffer)[] = [];
     let first = 0;
     for (const [at, { modRevision: revision }] of batch.entries()) {
@@ -348,7 +354,7 @@ class EventStream {
       first = at + 1;
     }
     const joined = messages.length === 1 ? (messages[0] ?? "") : Buffer.from(messages.join(""));
-    MESSAGES.set(batch, joined);
+    MESSAGES.set(full.changes, byPrefix.set(prefix, joined));
     return joined;
   }
 

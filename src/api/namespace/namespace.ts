@@ -115,15 +115,15 @@ class Outward implements Visitor {
 
 export class Namespace {
   /** Ends in a slash. */
-  readonly #prefix: string;
+  readonly prefix: string;
   readonly #inward: Inward;
   /** The last client ID with its replacement. A WebSocket has only one. */
   #client = { given: "", scoped: "" };
 
   /** `name` must be valid, as in `staging/billing`. */
   constructor(name: string) {
-    this.#prefix = `${name}/`;
-    this.#inward = new Inward(this.#prefix);
+    this.prefix = `${name}/`;
+    this.#inward = new Inward(this.prefix);
   }
 
   /** Returns valid parameters with full names. Throws {@link RequestError}. */
@@ -142,7 +142,7 @@ export class Namespace {
    * another namespace. All nodes must derive the same IDs, in every release.
    */
   context(given: CallContext): CallContext {
-    const context: Mutable<CallContext> = { namespace: this.#prefix, ...given };
+    const context: Mutable<CallContext> = { namespace: this.prefix, ...given };
     const { request, idempotencyKey } = given;
     // No header can contain a line feed, so a caller outside a namespace cannot send such a key.
     if (idempotencyKey !== undefined) context.idempotencyKey = `\n${this.#hash(idempotencyKey)}`;
@@ -155,7 +155,7 @@ export class Namespace {
   }
 
   #hash(id: string): string {
-    return hash("sha256", `${this.#prefix}\n${id}`);
+    return hash("sha256", `${this.prefix}\n${id}`);
   }
 
   /** `params` have full names. */
@@ -174,7 +174,7 @@ export class Namespace {
     }
     const walk = walkOf(declared.result);
     if (walk === null) return outcome;
-    const outward = new Outward(this.#prefix, visitor => {
+    const outward = new Outward(this.prefix, visitor => {
       walk(outcome.result, visitor);
       walkParams?.(params, visitor);
     });
@@ -185,15 +185,15 @@ export class Namespace {
   event(event: PushedEvent): PushedEvent | null {
     if (event.event === "end" && event.error !== undefined)
       return { ...event, error: this.#failure(event.error, () => {}) };
-    if ("name" in event && !event.name.startsWith(this.#prefix)) return null;
+    if ("name" in event && !event.name.startsWith(this.prefix)) return null;
     const walk = walkOf(EVENTS.get(event.event) as object);
-    return walk === null ? event : (walk(event, new Outward(this.#prefix, () => {})) as never);
+    return walk === null ? event : (walk(event, new Outward(this.prefix, () => {})) as never);
   }
 
   #failure(failure: Failure, findParams: (visitor: Visitor) => void): Failure {
     const { code, message, details } = failure;
     const walk = walkOf(ErrorDetails) as Walk;
-    const outward = new Outward(this.#prefix, visitor => {
+    const outward = new Outward(this.prefix, visitor => {
       walk(details ?? {}, visitor);
       findParams(visitor);
     });
@@ -201,7 +201,7 @@ export class Namespace {
     const told = { code, message: code === "PERMISSION_DENIED" ? message : outward.prose(message) };
     if (details === undefined) return told;
     const relative = walk(details, outward);
-    if (details["rangeEnd"] === endOf(this.#prefix)) relative["toEnd"] = true;
+    if (details["rangeEnd"] === endOf(this.prefix)) relative["toEnd"] = true;
     return { ...told, details: relative };
   }
 }
