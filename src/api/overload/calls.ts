@@ -102,7 +102,7 @@ export class FairCalls {
     if (name === "lease.keepalive" && account !== undefined)
       return connection.call(name, params, { ...context, account }, done);
     const isBehind = isOrdered(name) && this.#writes.has(source);
-    const cost = costOf(name, params as Params, this.#keysIn);
+    const cost = costOf(name, params as Params, this.#keysIn, context.namespace !== undefined);
     // A read-only transaction with an Idempotency-Key goes through the log.
     const isRead = cost?.isRead && !(name === "kv.txn" && context.idempotencyKey !== undefined);
     const isExpensiveWrite = cost !== null && !isRead;

@@ -44,7 +44,12 @@ export type KeysIn = (range: KeyRange) => number;
 const MANY: KeysIn = () => Number.POSITIVE_INFINITY;
 
 /** Returns null if the call is cheap. */
-export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MANY): Cost | null {
+export function costOf(
+  name: OperationName,
+  params: Params,
+  keysIn: KeysIn = MANY,
+  isInNamespace = false,
+): Cost | null {
   switch (COST_CLASSES.get(name) ?? "cheap") {
     case "cheap":
     case "hash":
@@ -75,8 +80,9 @@ export function costOf(name: OperationName, params: Params, keysIn: KeysIn = MAN
       return READ;
     case "history":
       return params.revision === undefined ? null : READ;
+    // Leases have no names, so a namespace's page may take a search through all of them.
     case "listing":
-      return isLongListing(params) ? READ : null;
+      return isLongListing(params) || (isInNamespace && name === "lease.list") ? READ : null;
   }
 }
 

@@ -9,7 +9,7 @@ import { EXIT } from "../frame/output/exit-codes.js";
 import { nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { type Deleted, deleteBelow, keyPages, OUTSIDE_LOCK } from "./delete-below.js";
+import { type Deleted, deleteBelow, keyPages } from "./delete-below.js";
 import {
   type Conditions,
   explainFailedCondition,
@@ -35,6 +35,9 @@ The deletion takes several steps instead of being atomic if there are more than
 100,000 keys.
 In a namespace, --all deletes only the namespace's keys. To delete its queues,
 jobs and other objects too, use holdfast namespace clear.`;
+
+/** The relative name of the lock that has the namespace's own name. */
+const OUTSIDE_LOCK = "";
 
 /** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
@@ -134,7 +137,6 @@ async function deleteMany(
   const { client, json, print, printJson, say } = context;
   const namespace = namespaceOf(options.endpoints);
   const result = await deleteBelow(client, {
-    isInNamespace: namespace !== "",
     prefix,
     locks: options.locks === true,
     guard: heldBy === undefined ? {} : { heldBy },
@@ -144,7 +146,7 @@ async function deleteMany(
   const found = lockKeysKept > 0 ? await locksBelow(context, prefix) : [];
   const inside = found.filter(name => name !== OUTSIDE_LOCK);
   const hasOutside = inside.length < found.length;
-  const isOnlyOutside = options.locks === true || (hasOutside && inside.length === 0);
+  const isOnlyOutside = hasOutside && inside.length === 0;
   const kept = lockKeysKept === 0 || isOnlyOutside ? null : inside;
   if (json) printJson({ deleted, ...(kept === null ? {} : { locksKept: kept }) });
   else if (deleted > 0) print(deleted === 1 ? "deleted" : `deleted ${deleted} keys`);

@@ -7,8 +7,6 @@ export interface DeleteBelow {
   readonly prefix: string;
   /** Whether to delete locks too. */
   readonly locks: boolean;
-  /** Whether the client's endpoints select a namespace. */
-  readonly isInNamespace?: boolean;
   readonly guard: Pick<Conditions, "heldBy">;
   /** Called if the deletion needs several transactions. */
   onSteps(): void;
@@ -20,12 +18,6 @@ export interface Deleted {
   readonly before: number;
   readonly lockKeysKept: number;
 }
-
-/**
- * The keys that consist of digits directly in a namespace are the queue of the outside lock with
- * the namespace's own name. They are marked with this name.
- */
-export const OUTSIDE_LOCK = "";
 
 /** The keys of one page are deleted by eight concurrent transactions. */
 const PAGE = 8 * LIMITS.txnOperations;
@@ -49,11 +41,9 @@ export async function deleteInSteps(client: Client, what: DeleteBelow): Promise<
   let [deleted, before, lockKeysKept] = [0, 0, 0];
   try {
     for await (const { records, revision } of keyPages(client, what.prefix)) {
-      if (before === 0 && records.length > LIMITS.txnOperations) what.onSteps();
+      if (before === 0) what.onSteps();
       before ||= revision;
-      const wanted = records.filter(
-        ({ lock }) => lock === undefined || (what.locks && lock !== OUTSIDE_LOCK),
-      );
+      const wanted = records.filter(({ lock }) => what.locks || lock === undefined);
       lockKeysKept += records.length - wanted.length;
       const steps = wanted
         .filter(({ createRevision }) => createRevision <= before)
@@ -82,9 +72,6 @@ function reworded(cause: HoldfastError, message: string): HoldfastError {
 
 export async function deleteBelow(client: Client, what: DeleteBelow): Promise<Deleted> {
   const { prefix, locks, guard } = what;
-  // A single request would delete the outside lock too.
-  if (locks && what.isInNamespace === true && /^\d*$/.test(prefix))
-    return deleteInSteps(client, what);
   try {
     // `locks` is sent even if it is false, so that a node that would end locks rejects the request.
     const result = await client.call("kv.delete", { prefix, locks, ...guard });

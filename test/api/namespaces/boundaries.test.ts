@@ -1,6 +1,7 @@
 /** What a namespace does where it meets the rest of the cluster. */
 import { expect, test } from "vitest";
 import { RelativeTexts } from "../../../src/api/namespace/texts.js";
+import { costOf } from "../../../src/api/overload/cost.js";
 import { ADMIN_TOKEN, Cluster } from "../../replica/cluster.js";
 import { Caller, type Message } from "./programs.js";
 
@@ -105,6 +106,36 @@ test("the requests of the lock with the namespace's own name are marked with an 
   expect(inside.call("lock.list").ok.locks).toEqual([]);
   expect(inside.call("lease.list").ok.leases).toEqual([]);
   expect(inside.call("kv.delete", { prefix: "" }).ok).toMatchObject({ deleted: 0 });
+});
+
+test.each([
+  ["lock.acquire", { name: "a/b", ttlMs: 60_000 }],
+  ["slot.claim", { job: "a/b", slot: 5, ttlMs: 60_000 }],
+] as const)("no deletion ends what %s %j has acquired outside", (op, params) => {
+  const { root, inside } = world();
+  const { key } = root.call(op, params).ok;
+  const all = { prefix: "", locks: true };
+  for (const { error } of [
+    inside.call("kv.delete", all),
+    inside.call("kv.delete", { key: key.slice("a/b/".length) }),
+    inside.call("kv.txn", { failure: [{ txn: { success: [{ delete: all }] } }] }),
+  ])
+    expect(error.message).toContain("outside the namespace");
+  expect(inside.call("kv.delete", { prefix: "x/", locks: true }).ok).toMatchObject({ deleted: 0 });
+  expect(root.call("lock.check", { key }).ok.held).toBe(true);
+});
+
+test("a key that is named after its lease does not acquire the lock outside", () => {
+  const { inside } = world();
+  const { lease } = inside.call("lease.grant", { ttlMs: 60_000 }).ok;
+  const put = (key: string) => inside.call("kv.put", { key, value: "", lease }).error?.code;
+  expect([put(lease), put(`hosts/${lease}`)]).toEqual(["INVALID_PARAMETER", undefined]);
+});
+
+test("a list of leases is expensive in a namespace, however short its page", () => {
+  const cost = (isInNamespace: boolean) =>
+    costOf("lease.list", { limit: 1 }, undefined, isInNamespace);
+  expect([cost(false), cost(true)?.isRead]).toEqual([null, true]);
 });
 
 test("a queue whose full name is the namespace's prefix is not listed", () => {

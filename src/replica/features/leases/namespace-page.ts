@@ -22,7 +22,7 @@ export function findPageInNamespace(
 ): void {
   const leases: LeaseDetails[] = [];
   const step = (from: string): void => {
-    if (call.connection.hasLeft) {
+    if (call.connection.hasLeft || call.expensive?.isAbandoned() === true) {
       call.fail(cancelled());
       return;
     }

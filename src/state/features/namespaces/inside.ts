@@ -37,6 +37,26 @@ export function isLockInside(state: ReadonlyState, prefix: string, name: string)
   return runOfLock(state, state.lockQueues.get(name))?.job !== own;
 }
 
+/** Returns the range of the keys that have the prefix but request a lock outside, or null. */
+export function outsideKeys(
+  { lockQueues, partitions }: ReadonlyState,
+  prefix: string,
+): { readonly first: string; readonly last: string } | null {
+  const own = namespaceOf(prefix);
+  const queues = [lockQueues.get(own)];
+  for (let index = partitions.get(own)?.count ?? 0; index-- > 0; )
+    queues.push(lockQueues.get(`${prefix}${index}`));
+  lockQueues.eachClaimed(own, Number.MAX_SAFE_INTEGER, queue => queues.push(queue) > 0);
+  let [first, last] = ["", ""];
+  for (const queue of queues)
+    for (let at = 0; at < (queue?.size ?? 0); at++) {
+      const key = queue?.keyAt(at) as string;
+      if (first === "" || key < first) first = key;
+      if (key > last) last = key;
+    }
+  return first === "" ? null : { first, last };
+}
+
 /**
  * Returns the number of a lease's keys inside. Returns null if the lease has no key, claim or
  * membership of a partition set there.
