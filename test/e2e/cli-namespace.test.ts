@@ -33,20 +33,24 @@ const holdersOf = async (name: string) => (await post("lock/inspect", { name }))
 const keysBelow = async (prefix: string) =>
   (await post("kv/range", { prefix, countOnly: true })).count;
 
-test("CMD inherits the namespace of --endpoints, and only its lock guards a write", async () => {
-  const script = `set -- "$0" "$1" put k v --held-by "$HOLDFAST_LOCK_NAME" --token "$HOLDFAST_FENCING_TOKEN"
-    "$@"; "$@" --endpoints ${urlOf("Team/other")}; echo $?`;
+test("CMD inherits the namespace of --endpoints, unless it has endpoints of its own", async () => {
+  const script = `"$0" "$1" put k v --held-by "$HOLDFAST_LOCK_NAME" --token "$HOLDFAST_FENCING_TOKEN"
+    echo "$? $HOLDFAST_ENDPOINTS"`;
   const command = ["sh", "-c", script, process.execPath, PROGRAM];
+  const args = ["lock", "a", "--endpoints", urlOf("Team/ci-7"), "--", ...command];
   await acquire("Team/other/a");
-  const { out } = await holdfast(
-    ["lock", "a", "--endpoints", urlOf("Team/ci-7"), "--", ...command],
-    {
-      endpoints: urlOf("Team/other"),
-      environment: { HOLDFAST_PREFERRED_ENDPOINTS: urlOf("Team/other") },
-    },
-  );
-  expect(out).toMatch(/\n1\n$/);
+  const run = async (endpoints: string) => (await holdfast(args, { endpoints })).out;
+  expect(await run("")).toContain(`0 ${urlOf("Team/ci-7")}\n`);
+  expect(await run(urlOf("Team/other"))).toContain(`1 ${urlOf("Team/other")}\n`);
   expect([await keysBelow("Team/ci-7/k"), await keysBelow("Team/other/k")]).toEqual([1, 0]);
+});
+
+test("why suggests a command with the endpoints of its namespace", async () => {
+  await acquire("Why/a");
+  const { out } = await holdfast(["why", "a", "--endpoints", urlOf("Why")], {
+    endpoints: urlOf("Team/other"),
+  });
+  expect(out).toContain(`holdfast who a --endpoints ${urlOf("Why")}`);
 });
 
 test("del spares the outside lock with the namespace's name", async () => {
@@ -55,10 +59,9 @@ test("del spares the outside lock with the namespace's name", async () => {
   expect(await run("del", "--all", "--json")).toMatchObject({
     out: '{"deleted":1,"locksKept":["7"]}\n',
   });
-  const { out, err } = await run("del", "--all", "--locks");
-  expect(out).toBe("deleted\n");
-  expect(err).toBe("holdfast: kept the keys of the lock Del, which is outside the namespace\n");
-  expect([await holdersOf("Del"), await holdersOf("Del/7")]).toEqual([1, 0]);
+  const { err } = await run("del", "--all", "--locks");
+  expect(err).toContain("could end a lock of Del, which is outside the namespace");
+  expect([await holdersOf("Del"), await holdersOf("Del/7")]).toEqual([1, 1]);
 });
 
 test("lease revoke --owned-by spares the leases of other namespaces", async () => {

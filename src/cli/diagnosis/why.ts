@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import { isoTime, wholeSecond } from "../../cron/index.js";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
-import { namespaceOf } from "../frame/endpoints.js";
+import { endpointsOption, namespaceOf, type Target } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { describeQuiet } from "../frame/output/holders.js";
 import { sequencedTable } from "../frame/output/related-keys.js";
@@ -29,8 +29,12 @@ const COLOURS = { critical: "red", warning: "yellow", notice: "green" } as const
   Colour
 >;
 
-const commandLine = (command: string | undefined): string =>
-  command === undefined ? "" : `\n${INDENT}${printable(command)}`;
+/** In a shell with another namespace, the same name would be another object. */
+function commandLine(command: string | undefined, options: Target): string {
+  if (command === undefined) return "";
+  const endpoints = namespaceOf(options.endpoints) === "" ? "" : endpointsOption(options);
+  return `\n${INDENT}${printable(command)}${endpoints}`;
+}
 
 /** Draws a deadlock as a loop. Each client waits for the lock that the next client holds. */
 function drawCycle({ cycle = [] }: Pick<Finding, "cycle">): string {
@@ -60,11 +64,11 @@ function mutedText({ muted }: Finding): string {
  * Formats a finding. The suggested command is printed on a separate line, so that it is easy to
  * copy.
  */
-function describeFinding(finding: Finding, columns: number): string {
+function describeFinding(finding: Finding, columns: number, options: Target): string {
   const { severity, cause, advice, command } = finding;
   const subject = subjectOf(finding);
   const says = `${printable(cause)} ${printable(advice)}`;
-  return `${painted(severity, COLOURS[severity])}:${subject}${mutedText(finding)}\n${wrap(says, columns, INDENT)}${drawCycle(finding)}${commandLine(command)}`;
+  return `${painted(severity, COLOURS[severity])}:${subject}${mutedText(finding)}\n${wrap(says, columns, INDENT)}${drawCycle(finding)}${commandLine(command, options)}`;
 }
 
 const reachesMajority = ({ voters, reachable }: List["cluster"]): boolean => reachable > voters / 2;
@@ -88,9 +92,10 @@ export function describeFindings(
   list: List,
   columns = terminalColumns(),
   hasWarning = false,
+  options: Target = {},
 ): string {
   const { cluster, findings, total, quietForMs } = list;
-  const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns));
+  const shown = findings.slice(0, SHOWN).map(one => describeFinding(one, columns, options));
   const more =
     total > shown.length ? [`… and ${total - shown.length} more; use --json to see them`] : [];
   const hasQuorum = cluster.hasLeader && reachesMajority(cluster);
@@ -141,7 +146,7 @@ async function listAll(
   const { client, json, print, printJson } = context;
   const list = await client.call("diagnosis.list", { limit: MOST });
   if (json) printJson(list);
-  else print(describeFindings(list, terminalColumns(), await differ));
+  else print(describeFindings(list, terminalColumns(), await differ, options));
   const namespace = namespaceOf(options.endpoints);
   if (!json && namespace !== "")
     print(`\nOnly the namespace ${namespace} and the cluster itself were checked.`);
@@ -174,7 +179,10 @@ async function explain(context: Context, options: CommonOptions, name: string): 
   const sequenced = found.relatedKeys?.sequenced;
   const order = sequenced === undefined ? "" : `\n\n${sequencedTable(sequenced)}`;
   if (json) printJson(found);
-  else print(text + found.findings.map(drawCycle).join("") + commandLine(found.command) + order);
+  else
+    print(
+      text + found.findings.map(drawCycle).join("") + commandLine(found.command, options) + order,
+    );
   await referToManual(context, options, found.findings);
   return found.needsPerson || found.uses.length === 0 ? EXIT.negative : EXIT.done;
 }

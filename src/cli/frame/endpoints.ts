@@ -26,7 +26,7 @@ export const rootOf = (endpoints = ""): string =>
     .map(one => (pathOf(one) === "" ? one : one.slice(0, one.lastIndexOf(pathOf(one)))))
     .join(",");
 
-type Target = { readonly endpoints?: string | undefined };
+export type Target = { readonly endpoints?: string | undefined };
 
 const optionFor = (endpoints: string): string => ` --endpoints ${nameArgument(endpoints, "URLS")}`;
 

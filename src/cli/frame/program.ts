@@ -182,13 +182,13 @@ function withProofs(command: Command): Command {
   });
 }
 
-/** CMD would otherwise use the names that it is given, such as its lock's, in another namespace. */
+/**
+ * CMD would otherwise use the names that it is given, such as its lock's, outside the namespace. A
+ * variable that is set stays, because CMD's own locks must exclude those of its other instances.
+ */
 function passOnNamespace(command: Command): void {
   const { endpoints } = command.opts<CommonOptions>();
-  const namespace = namespaceOf(endpoints);
-  if (namespace === "" || namespace === namespaceOf(process.env.HOLDFAST_ENDPOINTS)) return;
-  process.env.HOLDFAST_ENDPOINTS = endpoints;
-  delete process.env.HOLDFAST_PREFERRED_ENDPOINTS;
+  if (namespaceOf(endpoints) !== "") process.env.HOLDFAST_ENDPOINTS ||= endpoints;
 }
 
 /** The heading in the help for the options that all cluster commands share. */
