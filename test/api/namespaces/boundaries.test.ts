@@ -125,6 +125,18 @@ test.each([
   expect(root.call("lock.check", { key }).ok.held).toBe(true);
 });
 
+test("the key of the outside lock cannot be released, but a retry gets its response", () => {
+  const hello = { client: "00112233445566aa" };
+  const { s, root, inside } = world(hello);
+  const deleteAll = (caller: Caller) => caller.call("kv.delete", { prefix: "", locks: true });
+  const first = deleteAll(inside);
+  const { key } = root.call("lock.acquire", { name: "a/b", ttlMs: 60_000 }).ok;
+  expect(deleteAll(new Caller(s, "a/b", hello))).toEqual(first);
+  for (const op of ["lock.release", "lock.break"] as const)
+    expect(inside.call(op, { key: key.slice("a/b/".length) }).error.message).toContain("outside");
+  expect(root.call("lock.check", { key }).ok.held).toBe(true);
+});
+
 test("a key that is named after its lease does not acquire the lock outside", () => {
   const { inside } = world();
   const { lease } = inside.call("lease.grant", { ttlMs: 60_000 }).ok;

@@ -142,7 +142,7 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
   }
   const { knownLease, namespace } = call.context;
   const run = (): void => {
-    const failure = namespace === undefined ? null : outsideLockFailure(core, namespace, call);
+    const failure = namespace === undefined ? null : outsideLockFailure(call, namespace);
     if (failure === null) OPERATIONS[operation].run(call, params);
     else call.fail(failure);
   };
