@@ -39,9 +39,11 @@ test("CMD inherits the namespace of --endpoints, unless it has endpoints of its 
   const command = ["sh", "-c", script, process.execPath, PROGRAM];
   const args = ["lock", "a", "--endpoints", urlOf("Team/ci-7"), "--", ...command];
   await acquire("Team/other/a");
-  const run = async (endpoints: string) => (await holdfast(args, { endpoints })).out;
-  expect(await run("")).toContain(`0 ${urlOf("Team/ci-7")}\n`);
-  expect(await run(urlOf("Team/other"))).toContain(`1 ${urlOf("Team/other")}\n`);
+  const run = async (endpoints: string) => holdfast(args, { endpoints });
+  const [unset, other] = [await run(""), await run(urlOf("Team/other"))];
+  expect(unset.out).toContain(`0 ${urlOf("Team/ci-7")}\n`);
+  expect(other.out).toContain(`1 ${urlOf("Team/other")}\n`);
+  expect([unset, other].map(({ err }) => err.includes("another namespace"))).toEqual([false, true]);
   expect([await keysBelow("Team/ci-7/k"), await keysBelow("Team/other/k")]).toEqual([1, 0]);
 });
 

@@ -188,7 +188,10 @@ function withProofs(command: Command): Command {
  */
 function passOnNamespace(command: Command): void {
   const { endpoints } = command.opts<CommonOptions>();
-  if (namespaceOf(endpoints) !== "") process.env.HOLDFAST_ENDPOINTS ||= endpoints;
+  const namespace = namespaceOf(endpoints);
+  if (namespace !== "") process.env.HOLDFAST_ENDPOINTS ||= endpoints;
+  if (process.argv.includes("--") && namespace !== namespaceOf(process.env.HOLDFAST_ENDPOINTS))
+    say("warning: --endpoints selects another namespace than HOLDFAST_ENDPOINTS, which CMD uses");
 }
 
 /** The heading in the help for the options that all cluster commands share. */
