@@ -39,11 +39,11 @@ test("every string in parameters and results is classified", () => {
 
 /** The details of errors that contain no key or name, and the prose between them. */
 const OTHER_DETAILS = words(`
-  actor ahead allow budget by count currentToken didYouMean expectations field floor holderCount
-  host isHeld isLoading isRestored isStarting jobs lateMs leader lease limit limitBytes looks low
-  lowestNumber member mode mutes nextNumber note of oldestRevision operation origin outcome owner
-  parameter position quietForMs reason requested retryAfterMs revision role rule sequenceKeys slot
-  tenant toEnd token tooOld unreachable user verb why work workers
+  actor ahead allow budget by claims count currentToken didYouMean expectations field floor
+  holderCount host isHeld isLoading isRestored isStarting jobs lateMs leader lease limit limitBytes
+  locks looks low lowestNumber member mode mutes nextNumber note of oldestRevision operation origin
+  outcome owner parameter position quietForMs reason requested retryAfterMs revision role rule runs
+  sequenceKeys slot tenant toEnd token tooOld unreachable user verb why work workers
   a each for missing or permission range record the waitsFor with
 `);
 
