@@ -25,6 +25,9 @@ const open = (url: string): Promise<void> =>
   page.go(url, 'document.querySelector("main, form") !== null');
 const linkOf = (selector: string): Promise<string> =>
   page.evaluate(`document.querySelector(${JSON.stringify(selector)}).href`);
+/** Members reject a page from the origin of a proxy unless they allow it. */
+const FROM_PROXY = ["--allowed-origins=*"];
+
 /** The members are recorded in an effect, which runs after the next frame has been painted. */
 const painted = (): Promise<unknown> =>
   page.evaluate("new Promise(done => requestAnimationFrame(() => setTimeout(done)))");
@@ -59,7 +62,7 @@ async function proxy(from: string, to: string) {
 }
 
 beforeAll(async () => {
-  [cluster, browser] = await Promise.all([Cluster.start(3), Chromium.start()]);
+  [cluster, browser] = await Promise.all([Cluster.start(3, FROM_PROXY), Chromium.start()]);
   root = connect(cluster.endpoints, { timeoutMs: 60_000 });
   [node, page] = await Promise.all([cluster.follower(), browser.tab()]);
   const { lease } = await root.call("lease.grant", { ttlMs: 600_000 });

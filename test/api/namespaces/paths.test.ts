@@ -18,7 +18,7 @@ afterAll(() => node.stop());
 /** Sends the path as it is written, without resolving dots. */
 async function raw(path: string, headers = {}) {
   const [response] = await once(
-    get({ host: "127.0.0.1", port: node.port, path, headers }),
+    get({ host: "127.0.0.1", port: node.port, path, headers, agent: false }),
     "response",
   );
   return response;
