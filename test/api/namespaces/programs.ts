@@ -130,7 +130,8 @@ function generators(random: SeededRandom, names: readonly string[], leases: stri
     "lock.yield": () => pick([named(), grant()]),
     "lock.break": () => ({ ...grant(), force: maybe(true) }),
     "lock.configure": () => ({ ...named(), permits: pick([0, 0, 2]) }),
-    "slot.claim": () => ({ ...job(), slot: random.below(3), lease: lease() }),
+    // A slot near a revision would sort differently once the neighbours have used revisions.
+    "slot.claim": () => ({ ...job(), slot: 1e6 + random.below(3), lease: lease() }),
     "slot.finish": () => ({ ...grant(seen.runs), outcome: pick(["done", "failed"]) }),
     "slot.list": job,
     "slot.jobs": list,
