@@ -104,7 +104,7 @@ export interface CallOptions {
 }
 
 export interface ClearOptions extends CallOptions {
-  /** Also ends held locks and running work, including those of this client. Default: false. */
+  /** Also ends held locks and running work, even if this client is the holder. Default: false. */
   readonly force?: boolean;
 }
 

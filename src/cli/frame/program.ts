@@ -184,7 +184,7 @@ function withProofs(command: Command): Command {
 
 /**
  * CMD would otherwise use the names that it is given, such as its lock's, outside the namespace. A
- * variable that is set stays, because CMD's own locks must exclude those of its other instances.
+ * variable that is set stays, because all instances of CMD must take their locks in one namespace.
  */
 function passOnNamespace(command: Command): void {
   const { endpoints } = command.opts<CommonOptions>();

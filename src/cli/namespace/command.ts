@@ -148,8 +148,8 @@ export async function deleteAll(
 
 const CLEAR_HELP = `
 The path of the endpoints selects the namespace. The command deletes its keys,
-locks, queues, jobs, sequences, partition sets, settings and mutes, including
-those of nested namespaces. Sequences then start at 1 again.
+locks, queues, jobs, sequences, partition sets, settings and mutes, also in
+nested namespaces. Sequences then start at 1 again.
 The deletion takes several steps. If it is interrupted, run the command again.
 
 Example:

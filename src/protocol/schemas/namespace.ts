@@ -5,7 +5,7 @@ import { LIMITS } from "../limits.js";
 import { count, flag, marked, record } from "./fields.js";
 
 const counts = {
-  keys: count("Keys, except those of lock requests."),
+  keys: count("Keys that are not lock requests."),
   locks: count("Locks, semaphores and elections that are held or requested."),
   lockSettings: count("Locks and semaphores that have been configured."),
   queues: count("Work queues, with their settings and dedupe keys."),

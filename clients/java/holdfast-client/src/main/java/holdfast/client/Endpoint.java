@@ -52,7 +52,7 @@ record Endpoint(boolean isSecure, String host, int port, String namespace) {
         path == null ? "" : path.substring(NAMESPACE_PATH.length()));
   }
 
-  /** Returns null if the path is valid. The rules are those of src/protocol/namespaces.ts. */
+  /** Returns null if the path follows the rules in src/protocol/namespaces.ts. */
   private static String pathProblem(String path) {
     if (path.contains("?") || path.contains("#")) {
       return "an endpoint must not have a query or a fragment";
