@@ -38,7 +38,7 @@ export { LIMITS } from "./limits.js";
 export { applyMask } from "./mask.js";
 export { msgpackProblem } from "./msgpack.js";
 export { unpackMarked } from "./msgpack-marks.js";
-export { MAX_NAMESPACE_BYTES, NAMESPACE_PATH, namespaceProblem } from "./namespaces.js";
+export { NAMESPACE_PATH, namespaceProblem } from "./namespaces.js";
 export {
   OPERATION_TABLE,
   type OperationKind,

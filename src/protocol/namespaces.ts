@@ -5,7 +5,7 @@
 
 export const NAMESPACE_PATH = "/ns/";
 /** Leaves half of the shortest limit on names, that of queues, to the names themselves. */
-export const MAX_NAMESPACE_BYTES = 127;
+const MAX_NAMESPACE_BYTES = 127;
 
 /** These characters need no escaping in a URL or a shell, so a namespace has only one spelling. */
 const SEGMENT = /^[A-Za-z0-9._-]*$/;
