@@ -62,8 +62,11 @@ test("del spares the outside lock with the namespace's name", async () => {
     out: '{"deleted":1,"locksKept":["7"]}\n',
   });
   const { err } = await run("del", "--all", "--locks");
-  expect(err).toContain("could end a lock of Del, which is outside the namespace");
-  expect([await holdersOf("Del"), await holdersOf("Del/7")]).toEqual([1, 1]);
+  expect(err).toContain("outside the namespace");
+  expect(err).not.toContain("--locks");
+  expect([await holdersOf("Del"), await holdersOf("Del/7")]).toEqual([1, 0]);
+  const key = (await run("ls", "", "--keys-only")).out.trim();
+  expect((await run("del", key)).err).toContain("outside the namespace");
 });
 
 test("lease revoke --owned-by spares the leases of other namespaces", async () => {

@@ -4,7 +4,7 @@
  */
 import { HoldfastError } from "holdfast-client";
 import { type CommonOptions, type Context, complain, withContext } from "../frame/context.js";
-import { endpointsOption, namespaceOf } from "../frame/endpoints.js";
+import { endpointsOption } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
@@ -36,8 +36,10 @@ The deletion takes several steps instead of being atomic if there are more than
 In a namespace, --all deletes only the namespace's keys. To delete its queues,
 jobs and other objects too, use holdfast namespace clear.`;
 
-/** The relative name of the lock that has the namespace's own name. */
+/** The name with which a listing marks the requests for locks outside the namespace. */
 const OUTSIDE_LOCK = "";
+const KEPT_OUTSIDE =
+  "kept the keys of a lock, job or partition set that has the namespace's own name, and so is outside the namespace";
 
 /** Returns an error message if the options conflict, otherwise null. */
 function misuse(key: string | undefined, { prefix, all, locks }: DelOptions): string | null {
@@ -96,11 +98,13 @@ async function deleteOne(
   guard: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const { deleted, revision } = await client.call("kv.delete", { key, ...guard }).catch(error => {
+  const result = await client.call("kv.delete", { key, ...guard }).catch(error => {
     throw explainFailedCondition(error, key);
   });
+  const { deleted, revision, lockKeysKept } = result;
   if (json) printJson({ deleted });
   else if (deleted > 0) print("deleted");
+  else if (lockKeysKept !== undefined) say(KEPT_OUTSIDE);
   else say(`no such key: ${printable(key)}`);
   if (deleted > 0 && showsUndo(context)) say(undoText(key, "", revision - 1, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;
@@ -135,7 +139,6 @@ async function deleteMany(
   { heldBy }: Conditions,
 ): Promise<number> {
   const { client, json, print, printJson, say } = context;
-  const namespace = namespaceOf(options.endpoints);
   const result = await deleteBelow(client, {
     prefix,
     locks: options.locks === true,
@@ -143,9 +146,10 @@ async function deleteMany(
     onSteps: () => say("deleting in several steps, not atomically"),
   });
   const { deleted, lockKeysKept } = result;
-  const found = lockKeysKept > 0 ? await locksBelow(context, prefix) : [];
+  const endsLocks = options.locks === true;
+  const found = lockKeysKept > 0 && !endsLocks ? await locksBelow(context, prefix) : [];
   const inside = found.filter(name => name !== OUTSIDE_LOCK);
-  const hasOutside = inside.length < found.length;
+  const hasOutside = endsLocks ? lockKeysKept > 0 : inside.length < found.length;
   const isOnlyOutside = hasOutside && inside.length === 0;
   const kept = lockKeysKept === 0 || isOnlyOutside ? null : inside;
   if (json) printJson({ deleted, ...(kept === null ? {} : { locksKept: kept }) });
@@ -153,7 +157,7 @@ async function deleteMany(
   else if (lockKeysKept === 0)
     say(prefix === "" ? "there are no keys" : `no key begins with ${printable(prefix)}`);
   if (kept !== null) say(keptText(kept));
-  if (hasOutside) say(`kept the keys of the lock ${namespace}, which is outside the namespace`);
+  if (hasOutside) say(KEPT_OUTSIDE);
   if (deleted > 0 && showsUndo(context))
     say(await undoTextOfMany(context, prefix, result, options));
   return deleted > 0 ? EXIT.done : EXIT.negative;

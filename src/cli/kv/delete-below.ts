@@ -53,7 +53,11 @@ export async function deleteInSteps(client: Client, what: DeleteBelow): Promise<
       while (steps.length > 0)
         sent.push(client.kv.txn({ success: steps.splice(0, LIMITS.txnOperations), ...what.guard }));
       for (const { results } of await Promise.all(sent))
-        for (const step of results) deleted += "delete" in step ? step.delete.deleted : 0;
+        for (const step of results) {
+          if (!("delete" in step)) continue;
+          deleted += step.delete.deleted;
+          lockKeysKept += step.delete.lockKeysKept ?? 0;
+        }
     }
   } catch (error) {
     if (!(error instanceof HoldfastError) || deleted === 0) throw error;

@@ -42,7 +42,7 @@ export const remark = (description: string) =>
  * - `prefix`: selects names. If it is absent, and `key` is too, it selects the whole namespace.
  * - `directory`: the prefix of sequenced keys, whose trailing slashes are ignored.
  * - `subject`: a name, unless the `kind` beside it is the cluster or a member.
- * - `requested`: a lock's name. It is empty for the lock that has the namespace's own name.
+ * - `requested`: a lock's name. It is empty for a lock outside the namespace.
  * - `command`: a suggested command line.
  * - `prose`: sentences that may contain names and command lines.
  * - `plain`: never changed, although fields with this name are names elsewhere.

@@ -7,6 +7,7 @@
 import { AssertionError } from "../../base/assert.js";
 import type { Writer } from "../../base/codec.js";
 import type { Term } from "../../base/ids.js";
+import type { Mutable } from "../../base/mutable.js";
 import type { Bytes, Random, Secrets } from "../../base/ports.js";
 import type { Leadership, ReplicatedLog } from "../../log/port/index.js";
 import {
@@ -15,9 +16,13 @@ import {
   checkPermission,
   encodeCommand,
   estimateWork,
+  hasStoredResponse,
   newerOption,
+  type Origin,
   type RequestIdentity,
+  SINCE,
   type StateMachine,
+  targetsOf,
 } from "../../state/index.js";
 import type { Caller, Failure } from "../coordinator/index.js";
 import type { Audit } from "../features/access/audit.js";
@@ -32,6 +37,7 @@ import type { Gate } from "./gate/gate.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
 import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
+import { boundaryFailure } from "./proposals/old-format-boundary.js";
 import { callerOf, type Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
@@ -198,11 +204,15 @@ export class Kernel extends KernelParts {
     // A call that has its response may have been reported as not executed.
     if (this.gate.isReloading || proposer.call?.answered === true) return loading();
     const newer = newerOption(command, this.machine.entryFormat);
-    if (newer !== null) return this.#notYet(command, newer);
+    if (newer !== null)
+      return this.#notYet(newer, newerOption(command, BASE_ENTRY_FORMAT) === null);
     const caller = callerOf(proposer) ?? UNKNOWN;
+    const namespace = this.#namespaceFor(command, identity, proposer);
+    if (typeof namespace === "object") return namespace;
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
-    const origin = caller.user === 0 ? { boot, number } : { boot, number, caller };
+    const origin: Mutable<Origin> = caller.user === 0 ? { boot, number } : { boot, number, caller };
+    if (namespace !== undefined) origin.namespace = namespace;
     let encoded: Uint8Array;
     try {
       const work = estimateWork(this.machine.state, command);
@@ -226,12 +236,31 @@ export class Kernel extends KernelParts {
    * this node may not have learned the cluster's format yet. The failure is also retryable for a
    * short time after the first such command, because a new cluster needs a moment to choose it.
    */
-  #notYet(command: Command, newer: string): Failure {
+  #notYet(newer: string, isInBaseFormat: boolean): Failure {
     if (this.log.leadership().leader === null) return unavailable(newer, null);
     this.#formatAwaitedUntilMs ??= this.time.nowMs() + FORMAT_AGREEMENT_MS;
-    const reject =
-      newerOption(command, BASE_ENTRY_FORMAT) === null ? leaderNotUpgraded : notFinalized;
+    const reject = isInBaseFormat ? leaderNotUpgraded : notFinalized;
     return reject(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
+  }
+
+  /** Returns the namespace that the command must carry, if any. */
+  #namespaceFor(
+    command: Command,
+    identity: RequestIdentity | null,
+    { call }: Proposer,
+  ): string | undefined | Failure {
+    const prefix = call?.context.namespace;
+    if (call === undefined || prefix === undefined) return undefined;
+    const targets = targetsOf(command, prefix);
+    if (targets.length === 0) return undefined;
+    const { state, entryFormat } = this.machine;
+    if (entryFormat >= SINCE.namespaceBoundary) return prefix;
+
+    const id = identity === null || "client" in identity ? identity : identity.key;
+    if (id !== null && hasStoredResponse(state, call.caller, id)) return undefined;
+    const failure = boundaryFailure(state, prefix, targets);
+    if (failure !== "undecided") return failure ?? undefined;
+    return this.#notYet("a write that could end a lock outside the namespace", false);
   }
 
   /** Logs the command if enforced access control would deny the command. */

@@ -25,6 +25,8 @@ export class ApplyContext {
   previousWallMs = 0;
   /** The user who sent the current command. */
   user = NOBODY.user;
+  /** The prefix of the namespace that the current command carries, or "". */
+  namespace = "";
   /**
    * The number of queued requests that deadlock detection has examined in this entry
    * (`lock/deadlock.ts`).
@@ -69,8 +71,9 @@ export class ApplyContext {
    * Starts the next command. If the entry is still within its work budget at this point, the
    * command is allowed to complete.
    */
-  beginCommand(user: number): void {
+  beginCommand(user: number, namespace: string): void {
     this.user = user;
+    this.namespace = namespace;
     this.earlierCascadeSize += this.cascadeSize;
     this.cascadeSize = 0;
     this.#workBefore = this.#work;

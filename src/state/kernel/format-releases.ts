@@ -23,6 +23,7 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "etcd's mutex and election wait for the quiet time after a restore.",
       "The prefixes line and line/ name one line of sequenced keys.",
       "A transaction that deletes a prefix keeps its locks, and can put keys under it.",
+      "In a namespace, a deletion of all keys can include the locks.",
       "A restore or a takeover always gives the cluster a new ID.",
     ],
   },

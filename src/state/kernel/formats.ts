@@ -364,4 +364,6 @@ export const SINCE = {
   randomClusterIds: 13,
   /** A description with `keepsPrivacy` leaves a private job private. */
   keptPrivacy: 13,
+  /** A command can carry its namespace (`features/namespaces/boundary.ts`). */
+  namespaceBoundary: 13,
 } as const;

@@ -4,8 +4,10 @@
  * of the command that calls it: the order of its effects belongs to the log entry format.
  */
 
+import type { KvRecord } from "../core/kv/record.js";
 import { recordClaim, recordHold, recordWait } from "../features/diagnosis/durations.js";
 import { closeSlot } from "../features/jobs/slots/close.js";
+import { isOutsideRequest } from "../features/namespaces/inside.js";
 import { leaveAllSets } from "../features/partitions/leave.js";
 import { endClaims } from "../features/queues/changes.js";
 import { QueuePlan } from "../features/queues/plan.js";
@@ -22,6 +24,9 @@ export const FEATURE_HOOKS = {
   /** Starts the plan for a transaction's queue and sequence steps. */
   planQueueSteps: (state: ReplicatedState, doubtedMs: number): QueuePlan =>
     new QueuePlan(state, doubtedMs),
+  /** Whether a deletion must skip the key, because the key is outside the command's namespace. */
+  isOutside: (state: ReplicatedState, record: KvRecord): boolean =>
+    state.applying.namespace !== "" && isOutsideRequest(state, state.applying.namespace, record),
 
   // The diagnosis learns the usual durations from these three calls.
   recordHold,

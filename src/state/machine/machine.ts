@@ -21,6 +21,7 @@ import { checkPast, readRange } from "../core/kv/range.js";
 import { readTxn } from "../core/kv/txn.js";
 import { updateRanking } from "../features/jobs/run-history/ranking.js";
 import { trimAfterCommand } from "../features/jobs/run-history/trim.js";
+import { checkBoundary, targetsOf } from "../features/namespaces/boundary.js";
 import { listIfHeld } from "../features/queues/sequences/restored.js";
 import { flushWakeUps } from "../features/queues/transition.js";
 import type { Caller, Command } from "../kernel/command/command.js";
@@ -298,12 +299,16 @@ export class StateMachine {
     const state = this.#state;
     if (this.#skipping.isRefused) return skip(state, command);
     const before = state.revision;
-    state.applying.beginCommand(this.#entry.callerUser);
+    const { callerUser, namespace } = this.#entry;
+    state.applying.beginCommand(callerUser, namespace);
     const caller = state.access.mode === "on" ? this.#entry.caller : null;
     const refused = caller === null ? null : checkPermission(state, caller, command);
     if (refused !== null) return refused;
     const repeated = this.#responses.refusalOfRetry();
     if (repeated !== null) return repeated;
+    const outside =
+      namespace === "" ? null : checkBoundary(state, namespace, targetsOf(command, namespace));
+    if (outside !== null) return outside;
     this.#recordsBefore = state.runLedger.bytes;
     this.#unusedBefore = state.runLedger.unusedBytes;
     const result = execute(state, command);

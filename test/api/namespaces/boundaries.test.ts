@@ -99,51 +99,6 @@ test("mutes of the cluster keep their names, and the cursor of mutes is relative
   );
 });
 
-test("the requests of the lock with the namespace's own name are marked with an empty name", () => {
-  const { root, inside } = world();
-  root.call("lock.acquire", { name: "a/b", ttlMs: 60_000 });
-  expect(inside.call("kv.range", { markLocks: true }).ok.records).toMatchObject([{ lock: "" }]);
-  expect(inside.call("lock.list").ok.locks).toEqual([]);
-  expect(inside.call("lease.list").ok.leases).toEqual([]);
-  expect(inside.call("kv.delete", { prefix: "" }).ok).toMatchObject({ deleted: 0 });
-});
-
-test.each([
-  ["lock.acquire", { name: "a/b", ttlMs: 60_000 }],
-  ["slot.claim", { job: "a/b", slot: 5, ttlMs: 60_000 }],
-] as const)("no deletion ends what %s %j has acquired outside", (op, params) => {
-  const { root, inside } = world();
-  const { key } = root.call(op, params).ok;
-  const all = { prefix: "", locks: true };
-  for (const { error } of [
-    inside.call("kv.delete", all),
-    inside.call("kv.delete", { key: key.slice("a/b/".length) }),
-    inside.call("kv.txn", { failure: [{ txn: { success: [{ delete: all }] } }] }),
-  ])
-    expect(error.message).toContain("outside the namespace");
-  expect(inside.call("kv.delete", { prefix: "x/", locks: true }).ok).toMatchObject({ deleted: 0 });
-  expect(root.call("lock.check", { key }).ok.held).toBe(true);
-});
-
-test("the key of the outside lock cannot be released, but a retry gets its response", () => {
-  const hello = { client: "00112233445566aa" };
-  const { s, root, inside } = world(hello);
-  const deleteAll = (caller: Caller) => caller.call("kv.delete", { prefix: "", locks: true });
-  const first = deleteAll(inside);
-  const { key } = root.call("lock.acquire", { name: "a/b", ttlMs: 60_000 }).ok;
-  expect(deleteAll(new Caller(s, "a/b", hello))).toEqual(first);
-  for (const op of ["lock.release", "lock.break"] as const)
-    expect(inside.call(op, { key: key.slice("a/b/".length) }).error.message).toContain("outside");
-  expect(root.call("lock.check", { key }).ok.held).toBe(true);
-});
-
-test("a key that is named after its lease does not acquire the lock outside", () => {
-  const { inside } = world();
-  const { lease } = inside.call("lease.grant", { ttlMs: 60_000 }).ok;
-  const put = (key: string) => inside.call("kv.put", { key, value: "", lease }).error?.code;
-  expect([put(lease), put(`hosts/${lease}`)]).toEqual(["INVALID_PARAMETER", undefined]);
-});
-
 test("a list of leases is expensive in a namespace, however short its page", () => {
   const cost = (isInNamespace: boolean) =>
     costOf("lease.list", { limit: 1 }, undefined, isInNamespace);

@@ -16,15 +16,15 @@ const DAY_MS = 86_400_000;
 // biome-ignore lint/suspicious/noExplicitAny: tests read messages of any shape.
 export type Message = any;
 
-/** A client of node 1. `namespace` is "" for the root. */
+/** A client of one node. `namespace` is "" for the root. */
 export class Caller {
   readonly messages: Message[] = [];
   readonly #s: Cluster;
   readonly #session: FrameSession;
   #id = 0;
 
-  constructor(s: Cluster, namespace: string, hello: object = {}) {
-    const { coordinator } = s.replicas[0]!;
+  constructor(s: Cluster, namespace: string, hello: object = {}, node = 1) {
+    const { coordinator } = s.replicas[node - 1]!;
     const context = {
       coordinator,
       operations,
@@ -48,11 +48,17 @@ export class Caller {
 
   /** Returns the response, or undefined while the call waits. Every call takes the same time. */
   call(op: OperationName, params: object = {}): Message {
+    const response = this.send(op, params);
+    this.#s.loop.advance(40);
+    return response();
+  }
+
+  /** Sends a request without letting any time pass, and returns a getter for its response. */
+  send(op: OperationName, params: object): () => Message {
     const id = ++this.#id;
     const from = this.messages.length;
     this.#session.receive([{ id, op, params: JSON.parse(JSON.stringify(params)) }]);
-    this.#s.loop.advance(40);
-    return this.messages.slice(from).find(one => one.id === id && one.event === undefined);
+    return () => this.messages.slice(from).find(one => one.id === id && one.event === undefined);
   }
 }
 

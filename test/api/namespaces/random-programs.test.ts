@@ -99,3 +99,29 @@ test.each([
     expect(beside, `seed ${seed}`).toEqual(alone);
   }
 });
+
+test("a program leaves the lock, the run and the partitions with the namespace's own name", () => {
+  for (const seed of SEEDS.slice(0, SEEDS.length / 2)) {
+    const s = new Cluster();
+    const root = new Caller(s, "");
+    const { lease } = root.call("lease.grant", { ttlMs: 86_400_000 }).ok;
+    root.call("partition.join", { name: "a/b", count: 2, lease });
+    root.call("slot.claim", { job: "a/b", slot: 5, lease });
+    for (const name of ["a/b", "a/b/0", "a/b/1"]) root.call("lock.acquire", { name, lease });
+    const { records } = root.call("kv.range").ok;
+    const keys: string[] = records.map(({ key }: Message) => key);
+    const locks = keys.map(key => key.slice(0, key.lastIndexOf("/")));
+    const held = (): string =>
+      JSON.stringify(
+        locks.map(name => root.call("lock.inspect", { name }).ok),
+        (field, value) =>
+          /Ms$|^revision$|^ignored$|^relatedKeys$/.test(field) ? undefined : value,
+      );
+    const before = held();
+    const relative = [...keys, ...locks].map(name => name.slice("a/b/".length)).filter(Boolean);
+    run(s, new Caller(s, "a/b"), { seed, names: ["x", ...relative], steps: STEPS });
+    expect(keys).toHaveLength(4);
+    expect(held(), `seed ${seed}`).toEqual(before);
+    expect(keys.map(key => root.call("kv.get", { key }).ok)).toEqual(records);
+  }
+});

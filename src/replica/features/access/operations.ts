@@ -39,7 +39,7 @@ import type { Opened } from "./sessions.js";
 
 type AnyCall = Pick<
   PendingCall<"user.add">,
-  "core" | "connection" | "caller" | "fail" | "answered" | "refuse"
+  "core" | "connection" | "caller" | "context" | "fail" | "answered" | "refuse"
 > & { readonly operation: OperationName };
 
 /**

@@ -7,6 +7,7 @@ import {
   type Conditions,
   checkPermission,
   type DeleteResult,
+  isOutsideRequest,
   type Keeping,
   type PutCommand,
   type PutResult,
@@ -99,7 +100,7 @@ export const append = writing<"kv.append">(
 );
 
 export const remove = writing<"kv.delete">(
-  (params, { context: { unchangedSince } }) => {
+  (params, { context: { unchangedSince, namespace } }) => {
     if (params.key === undefined && params.prefix === undefined) {
       return invalid("key", "specify key or prefix; the empty prefix deletes all keys");
     }
@@ -110,7 +111,12 @@ export const remove = writing<"kv.delete">(
       return { kind: "kv.deleteUnchanged", key: span.key, since: unchangedSince };
     const command: Mutable<CommandOf<"kv.delete">> = { kind: "kv.delete", span };
     if (params.prev === true) command.prev = true;
-    if (params.locks !== true && !("key" in span)) command.skipsLocks = true;
+    // At the top of a namespace, a key can only request the outside lock with the namespace's name.
+    const skipsLocks =
+      "key" in span
+        ? namespace !== undefined && !span.key.includes("/", namespace.length)
+        : params.locks !== true;
+    if (skipsLocks) command.skipsLocks = true;
     setConditions(command, params);
     return command;
   },
@@ -128,16 +134,18 @@ export const get = reading<"kv.get">(({ core }, { key, revision }) => {
   };
 }, isOfPast);
 
-export const range = reading<"kv.range">(({ core }, params) => {
+export const range = reading<"kv.range">(({ core, context: { namespace } }, params) => {
   const query = queryOf(params);
   if (isFailure(query)) return query;
   const found = core.machine.range(query);
   if (isRefusal(found)) return found;
   if (params.markLocks !== true) return rangeResult(found);
-  const { kv } = core.machine.state;
+  const { state } = core.machine;
   const records = found.records.map(record => {
-    const lock = kv.get(record.key)?.request?.name;
-    return lock === undefined ? record : { ...record, lock };
+    const stored = state.kv.get(record.key);
+    if (stored === undefined || stored.request === null) return record;
+    const isOutside = namespace !== undefined && isOutsideRequest(state, namespace, stored);
+    return { ...record, lock: isOutside ? "" : stored.request.name };
   });
   return { ...rangeResult(found), records };
 }, isLongRange);

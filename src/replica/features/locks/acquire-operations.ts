@@ -2,7 +2,14 @@
  * `lock.acquire` and `election.campaign` propose a lock request. `lock.wait` waits for a request
  * that is already in the log, and starts by reading its status.
  */
-import { checkGrant, confirmedRequest, lockNameOf, requestPosition } from "../../../state/index.js";
+import {
+  type CommandResult,
+  checkBoundary,
+  checkGrant,
+  confirmedRequest,
+  lockNameOf,
+  requestPosition,
+} from "../../../state/index.js";
 import { type Handler, linearizable } from "../../kernel/calls/call.js";
 import { identityOf } from "../../kernel/calls/identity.js";
 import type { Proposer } from "../../kernel/proposals/proposal.js";
@@ -39,7 +46,7 @@ function find(call: AcquireCall, key: string, proposer: Proposer): void {
   const { core } = call;
   const { machine } = core;
   if (requestPosition(machine.state, key) !== undefined) {
-    proposer.applied(confirmedRequest(machine.state, key));
+    proposer.applied(statusFor(call, key));
     return;
   }
   linearizable({ core, fail: failure => proposer.failed(failure) }, () => {
@@ -53,7 +60,15 @@ function find(call: AcquireCall, key: string, proposer: Proposer): void {
     } else if (!status.held && status.reason === "never") {
       proposer.applied({ kind: "refused", code: "NO_SUCH_GRANT", details: { key } });
     } else {
-      proposer.applied(confirmedRequest(machine.state, key));
+      proposer.applied(statusFor(call, key));
     }
   });
+}
+
+/** A wait can cancel or release its request, so the request must be in the call's namespace. */
+function statusFor({ core, context: { namespace } }: AcquireCall, key: string): CommandResult {
+  const { state } = core.machine;
+  const outside =
+    namespace === undefined ? null : checkBoundary(state, namespace, [{ grant: { key } }]);
+  return outside ?? confirmedRequest(state, key);
 }

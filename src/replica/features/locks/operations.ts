@@ -20,7 +20,9 @@ import {
   type EndedRequestView,
   type GrantRef,
   type GrantStatus,
+  hasLocksOutside,
   inspectLock,
+  isLockInside,
   isRestoredRequest,
   type LockQueueList,
   type LockRequestView,
@@ -209,9 +211,12 @@ export const list: Handler<"lock.list"> = (call, params) => {
     return;
   }
   const read = (): void => {
-    const { queues, more, next } = hidesNames(call)
-      ? listVisible(call, params)
-      : listLocks(core.machine.state, prefix, after, limit, owner);
+    const { namespace } = call.context;
+    const isMixed = namespace !== undefined && hasLocksOutside(core.machine.state, namespace);
+    const { queues, more, next } =
+      isMixed || hidesNames(call)
+        ? listVisible(call, params)
+        : listLocks(core.machine.state, prefix, after, limit, owner);
     const place = next === undefined ? {} : { next };
     answerList(call, queues, { more, ...place });
   };
@@ -222,11 +227,14 @@ function listVisible(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list
   const { prefix = "", after = "", limit = DEFAULT_SHOWN, owner = null } = params;
   const { state } = call.core.machine;
   const examined = owner === null ? limit : Math.max(limit, DEFAULT_SHOWN);
-  const { items, ...rest } = pageFor(call, { after, limit: examined }, place =>
-    listLockNames(state, prefix, place),
+  const { namespace } = call.context;
+  const isInside = (name: string): boolean =>
+    namespace === undefined || isLockInside(state, namespace, name);
+  const { items, more } = pageFor(call, { after, limit: examined }, place =>
+    listLockNames(state, prefix, place, isInside),
   );
   const page = listNamedLocks(state, items, limit, owner);
-  return page.more ? page : { ...page, ...rest };
+  return page.more || !more ? page : { ...page, more, next: items.at(-1)?.name ?? after };
 }
 
 type ListedQueue = LockQueueList["queues"][number] & {

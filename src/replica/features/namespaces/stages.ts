@@ -15,6 +15,7 @@ import {
 import {
   firstName,
   isLockInside,
+  isRunning,
   jobTables,
   lastRequests,
   mutesInside,
@@ -93,12 +94,7 @@ const removeWorkers: Clear = function* (pass, name) {
 };
 
 const forgetJob: Clear = function* (pass, job) {
-  let isRunning = false;
-  pass.state.lockQueues.eachClaimed(job, Number.MAX_SAFE_INTEGER, () => {
-    isRunning = true;
-    return false;
-  });
-  if (isRunning && !pass.force) return IN_USE;
+  if (isRunning(pass.state, job) && !pass.force) return IN_USE;
   if (pass.state.jobs.get(job) === undefined) yield* call("slot.forget", { job });
   else yield* call("job.forget", { job }, "NO_SUCH_JOB");
   pass.deleted.jobs++;

@@ -4,7 +4,6 @@ import { OPERATION_TABLE, type OperationName } from "holdfast-protocol";
 import { withKnownLease } from "../../features/leases/known-lease.js";
 import { reportLeaseStatus } from "../../features/leases/lease-status.js";
 import { keepAliveOnly } from "../../features/leases/operations.js";
-import { outsideLockFailure } from "../../features/namespaces/outside-locks.js";
 import { linearizable, PendingCall } from "../../kernel/calls/call.js";
 import type { Dispatcher } from "../../kernel/calls/connection.js";
 import type { ReplicaCore } from "../../kernel/core.js";
@@ -140,12 +139,8 @@ function start<Name extends OperationName>(call: PendingCall<Name>): void {
     call.fail(unchecked);
     return;
   }
-  const { knownLease, namespace } = call.context;
-  const run = (): void => {
-    const failure = namespace === undefined ? null : outsideLockFailure(call, namespace);
-    if (failure === null) OPERATIONS[operation].run(call, params);
-    else call.fail(failure);
-  };
+  const { knownLease } = call.context;
+  const run = (): void => OPERATIONS[operation].run(call, params);
   admit(call, knownLease === undefined ? run : () => withKnownLease(call, knownLease, run));
   if (proposals.nextNumber > nextNumber) connection.lastProposal = proposals.nextNumber - 1;
 }

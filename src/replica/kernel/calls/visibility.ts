@@ -2,6 +2,7 @@
 
 import { prefixEnd } from "../../../base/byte-string.js";
 import {
+  isLockInside,
   type KvRecord,
   NEED,
   type Permissions,
@@ -39,8 +40,13 @@ export function seenBy(call: Asking & { readonly context: CallContext }): Sees {
   const { namespace } = call.context;
   const isPermitted = permittedTo(call);
   if (namespace === undefined) return isPermitted;
-  const isInside = (name: string): boolean => name !== namespace && name.startsWith(namespace);
-  const sees: Sees = one => (OF_CLUSTER.has(one.kind) || isInside(one.name)) && isPermitted(one);
+  const isInside: Sees = ({ kind, name }) => {
+    if (OF_CLUSTER.has(kind)) return true;
+    if (name === namespace) return false;
+    if (kind !== "lock" && kind !== "election") return name.startsWith(namespace);
+    return isLockInside(call.core.machine.possiblyHalfApplied, namespace, name);
+  };
+  const sees: Sees = one => isInside(one) && isPermitted(one);
   return Object.assign(sees, { namespace });
 }
 

@@ -6,7 +6,7 @@
 import { assert } from "../../../base/assert.js";
 import { Ring } from "../../../base/ring.js";
 import type { CommandResult } from "../../../state/index.js";
-import type { Caller, Failure } from "../../coordinator/index.js";
+import type { CallContext, Caller, Failure } from "../../coordinator/index.js";
 import type { Listener } from "../../features/leases/lease-subscriptions.js";
 
 export const STAGE = {
@@ -22,6 +22,7 @@ type Stage = (typeof STAGE)[keyof typeof STAGE];
 export interface ProposingCall {
   readonly answered: boolean;
   readonly caller: Caller;
+  readonly context: Pick<CallContext, "namespace">;
 }
 
 /**

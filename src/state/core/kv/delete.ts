@@ -10,7 +10,7 @@ import { FREE_CHANGES, WORK } from "../../kernel/work.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { arePlain } from "./bulk.js";
 import { checkConditions, checkPrevRecordsFit, invalid } from "./check.js";
-import { Plan } from "./plan.js";
+import { isSkipped, Plan } from "./plan.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { finishByRemoving } from "./remove.js";
 import { boundsOf } from "./scan.js";
@@ -107,7 +107,7 @@ function deleteOne(
     const none = { kind: "delete", deleted: 0, revision: state.revision } as const;
     return command.prev === true ? { ...none, prev: [] } : none;
   }
-  if (command.skipsLocks === true && record.request !== null) {
+  if (isSkipped(state, record, command.skipsLocks === true)) {
     return { kind: "delete", deleted: 0, revision: state.revision, locksSkipped: 1 };
   }
   const revision = state.beginWrite();

@@ -33,6 +33,10 @@ type AppendStep = Extract<TxnStep, { readonly op: "append" }>;
 /** A longer run of plain keys is planned in several steps. */
 const MAX_RUN = 512;
 
+/** Whether a deletion keeps the record. */
+export const isSkipped = (state: ReplicatedState, record: KvRecord, skipsLocks: boolean): boolean =>
+  record.request !== null && (skipsLocks || state.hooks.isOutside(state, record));
+
 export class Plan {
   readonly #state: ReplicatedState;
   readonly #changes: PlannedChanges;
@@ -111,21 +115,21 @@ export class Plan {
 
   /** Finds the records to delete. Stops once there are too many, or too many locks to skip. */
   #find(bounds: Bounds, skipsLocks: boolean): { found: KvRecord[]; locksSkipped: number } {
-    const { kv } = this.#state;
+    const state = this.#state;
+    const { kv } = state;
     const { from, to } = bounds;
     const count = kv.count(from, to);
     const isUntouched = count >= MIN_RUN && this.#changes.layer.count(from, to) === 0;
     if (isUntouched && this.#changes.hasRoom(count)) {
       const all = kv.values(from, to);
-      const found =
-        skipsLocks && !arePlain(all) ? all.filter(({ request }) => request === null) : all;
+      const found = arePlain(all) ? all : all.filter(one => !isSkipped(state, one, skipsLocks));
       if (count - found.length <= MAX_EXAMINED)
         return { found, locksSkipped: count - found.length };
     }
     const found: KvRecord[] = [];
     let locksSkipped = 0;
     scan(kv, this.#changes.layer, bounds, false, record => {
-      if (skipsLocks && record.request !== null) return ++locksSkipped <= MAX_EXAMINED;
+      if (isSkipped(state, record, skipsLocks)) return ++locksSkipped <= MAX_EXAMINED;
       found.push(record);
       return this.#changes.hasRoom(found.length);
     });

@@ -231,7 +231,8 @@ class TxnExecution {
     const skipsLocks =
       applying.format >= SINCE.stepsKeepLocks && endsLocks !== true && !("key" in span);
     // The plan limits only the keys that it changes.
-    if (skipsLocks && applying.allowsOnlyFreeWork && kv.count(span.from, span.to) > FREE_CHANGES)
+    const maySkip = !("key" in span) && (skipsLocks || applying.namespace !== "");
+    if (maySkip && applying.allowsOnlyFreeWork && kv.count(span.from, span.to) > FREE_CHANGES)
       return overBudget();
     const result = yield* this.plan.delete(span, prev === true, skipsLocks);
     if (result.kind === "refused") return result;

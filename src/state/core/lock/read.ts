@@ -247,12 +247,14 @@ export function listLockNames(
   state: ReadonlyState,
   prefix: string,
   { after, limit }: { readonly after: string; readonly limit: number },
+  isListed: (name: string) => boolean,
 ): { readonly items: readonly { readonly name: string }[]; readonly more: boolean } {
   const items: { readonly name: string }[] = [];
   let more = false;
   scanQueues(state, prefix, after, ({ name, size }) => {
-    more = size > 0 && items.length >= limit;
-    if (size > 0 && !more) items.push({ name });
+    if (size === 0 || !isListed(name)) return true;
+    more = items.length >= limit;
+    if (!more) items.push({ name });
     return !more;
   });
   return { items, more };

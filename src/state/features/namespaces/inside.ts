@@ -30,31 +30,48 @@ export function runOfLock({ kv }: ReadonlyState, queue: LockQueue | undefined): 
 
 export function isLockInside(state: ReadonlyState, prefix: string, name: string): boolean {
   if (!name.startsWith(prefix)) return false;
-  const [own, rest] = [namespaceOf(prefix), name.slice(prefix.length)];
-  if (!/^\d+$/.test(rest)) return true;
-  const index = Number(rest);
-  if (`${index}` === rest && index < (state.partitions.get(own)?.count ?? 0)) return false;
-  return runOfLock(state, state.lockQueues.get(name))?.job !== own;
+  if (!/^\d+$/.test(name.slice(prefix.length))) return true;
+  if (isPartition(state, prefix, name)) return false;
+  return runOfLock(state, state.lockQueues.get(name))?.job !== namespaceOf(prefix);
 }
 
-/** Returns the range of the keys that have the prefix but request a lock outside, or null. */
-export function outsideKeys(
-  { lockQueues, partitions }: ReadonlyState,
-  prefix: string,
-): { readonly first: string; readonly last: string } | null {
+function isPartition({ partitions }: ReadonlyState, prefix: string, name: string): boolean {
+  const index = Number(name.slice(prefix.length));
+  const count = partitions.get(namespaceOf(prefix))?.count ?? 0;
+  return index >>> 0 === index && index < count && name === `${prefix}${index}`;
+}
+
+/** Whether a job or a partition set outside has locks whose names have the prefix. */
+export function hasLocksOutside(state: ReadonlyState, prefix: string): boolean {
   const own = namespaceOf(prefix);
-  const queues = [lockQueues.get(own)];
-  for (let index = partitions.get(own)?.count ?? 0; index-- > 0; )
-    queues.push(lockQueues.get(`${prefix}${index}`));
-  lockQueues.eachClaimed(own, Number.MAX_SAFE_INTEGER, queue => queues.push(queue) > 0);
-  let [first, last] = ["", ""];
-  for (const queue of queues)
-    for (let at = 0; at < (queue?.size ?? 0); at++) {
-      const key = queue?.keyAt(at) as string;
-      if (first === "" || key < first) first = key;
-      if (key > last) last = key;
-    }
-  return first === "" ? null : { first, last };
+  return state.partitions.get(own) !== undefined || isRunning(state, own);
+}
+
+export function isRunning({ lockQueues }: ReadonlyState, job: string): boolean {
+  let isFound = false;
+  lockQueues.eachClaimed(job, Number.MAX_SAFE_INTEGER, () => {
+    isFound = true;
+    return false;
+  });
+  return isFound;
+}
+
+/**
+ * Whether a key with the prefix is a request for a lock outside. A program inside that had
+ * requested the lock `7` before the partition set existed must still be able to release it.
+ */
+export function isOutsideRequest(
+  state: ReadonlyState,
+  prefix: string,
+  record: KvRecord | undefined,
+): boolean {
+  if (record === undefined || record.request === null) return false;
+  const { request, lease } = record;
+  const own = namespaceOf(prefix);
+  if (request.name === own || request.extra.claim?.job === own) return true;
+  if (!isPartition(state, prefix, request.name)) return false;
+  // A request in its lock delay has no lease.
+  return lease === "" || state.partitions.joinedBy(lease).includes(own);
 }
 
 /**

@@ -43,6 +43,8 @@ export interface Origin {
   readonly number: number;
   /** Absent if the caller is unauthenticated. Since format 3. */
   readonly caller?: Caller;
+  /** The prefix of the caller's namespace, if the command could reach outside. Since format 13. */
+  readonly namespace?: string;
 }
 
 /** Identifies a user in a command, by ids that are never reused. */

@@ -36,9 +36,16 @@ export const KEEPING_PUT = 6;
 
 /**
  * The tags that precede a command. Since format 3, the request identity may be preceded by `work`
- * (the node's estimate) and `caller`, in that order.
+ * (the node's estimate) and `caller`, in that order. Since format 13, `namespace` may follow them.
  */
-export const REQUEST_TAG = { none: 0, client: 1, idempotent: 2, work: 3, caller: 4 } as const;
+export const REQUEST_TAG = {
+  none: 0,
+  client: 1,
+  idempotent: 2,
+  work: 3,
+  caller: 4,
+  namespace: 5,
+} as const;
 export const SPAN_TAG = { key: 0, bounded: 1, unbounded: 2 } as const;
 /** `claim` refers to a claimed work queue item (since format 3). */
 export const GRANT_TAG = { none: 0, key: 1, token: 2, lease: 3, queue: 4, claim: 5 } as const;

@@ -33,6 +33,10 @@ export function writeCommand(
     into.count(caller.user);
     into.count(caller.credential);
   }
+  if (origin.namespace !== undefined) {
+    into.u8(REQUEST_TAG.namespace);
+    into.string(origin.namespace);
+  }
   writeRequest(into, request);
   if (command.kind === "kv.put" && keepFlags(command) !== 0) {
     into.count(KEEPING_PUT);

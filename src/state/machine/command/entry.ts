@@ -172,6 +172,10 @@ function skipToCommand(from: Reader): number {
     from.count("credential");
     tag = from.u8("request");
   }
+  if (tag === REQUEST_TAG.namespace) {
+    from.skip("namespace", from.remaining);
+    tag = from.u8("request");
+  }
   if (tag === REQUEST_TAG.none) return work;
   from.skip("identity", from.remaining);
   if (tag === REQUEST_TAG.client) {
@@ -207,6 +211,8 @@ export class EntryReader {
   /** The caller is kept as two numbers, because an object for each command would cost time. */
   callerUser = NOBODY.user;
   #credential = NOBODY.credential;
+  /** See `Origin.namespace`. The field is "" if the command has none. */
+  namespace = "";
   /** The client's id, or "" if the command has none. */
   client = "";
   number = 0;
@@ -356,6 +362,11 @@ export class EntryReader {
     if (tag === REQUEST_TAG.caller && this.format >= SINCE.users) {
       this.callerUser = body.count("user");
       this.#credential = body.count("credential");
+      tag = body.u8("request");
+    }
+    this.namespace = "";
+    if (tag === REQUEST_TAG.namespace && this.format >= SINCE.namespaceBoundary) {
+      this.namespace = body.string("namespace", 256);
       tag = body.u8("request");
     }
     if (tag === REQUEST_TAG.none) return;
