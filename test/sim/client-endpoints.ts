@@ -41,6 +41,8 @@ export interface PlainCall {
   readonly key?: string;
   readonly request?: { readonly client: string; readonly number: number; readonly low: number };
   readonly knownLease?: string;
+  /** The prefix of the call's namespace. The parameters have full names. */
+  readonly namespace?: string;
   /** The node assigns a request id, as it does for etcd's clients. */
   readonly numbered?: boolean;
   /** Who calls, in a cluster that has users. Absent: somebody who may do everything. */
@@ -186,10 +188,11 @@ export class ClientEndpoints {
 const sourceOf = (connection: Connection): ClientSource =>
   new ClientSource({ address: connection.remote.host, connection, readable: connection });
 
-function contextOf({ key, request, knownLease }: PlainCall): CallContext {
+function contextOf({ key, request, knownLease, namespace }: PlainCall): CallContext {
   const byNumber = request === undefined ? {} : { request };
   const id = key === undefined ? byNumber : { idempotencyKey: key };
-  return knownLease === undefined ? id : { ...id, knownLease };
+  const scoped = namespace === undefined ? id : { ...id, namespace };
+  return knownLease === undefined ? scoped : { ...scoped, knownLease };
 }
 
 function proofOf({ user, token = ADMIN_TOKEN, isAnonymous }: PlainCall) {

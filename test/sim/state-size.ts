@@ -53,13 +53,13 @@ export class StateSize {
     this.#truth = truth;
     // An entry's deadlines change the size before its first command, and no event separates them.
     const { applying } = truth.machine.possiblyHalfApplied as unknown as {
-      applying: { beginCommand(user: number): void };
+      applying: { beginCommand(user: number, namespace: string): void };
     };
     const begin = applying.beginCommand.bind(applying);
-    applying.beginCommand = user => {
+    applying.beginCommand = (user, namespace) => {
       this.#before = this.#measure();
       this.#hasWrittenRequest = false;
-      begin(user);
+      begin(user, namespace);
     };
   }
 

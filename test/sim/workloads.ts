@@ -26,6 +26,7 @@ import { knownLeases } from "./known-leases.js";
 import { lateEnabling, missedEnabling } from "./late-enabling.js";
 import { latestValues } from "./latest/program.js";
 import { multiLocks } from "./multi-locks.js";
+import { namespaceBoundary } from "./namespace-boundary.js";
 import { oneLease } from "./one-lease.js";
 import { ownWrites } from "./own-writes.js";
 import { partitionWorkers } from "./partition-workers.js";
@@ -136,6 +137,7 @@ const RARE = {
   queueTenants: { oneIn: 10, parts: times(3, "queue-tenants", queueTenants) },
   keyedQueue: { oneIn: 10, parts: times(3, "queue-keys", queueKeys) },
   latestValues: { oneIn: 12, parts: times(3, "latest-values", latestValues) },
+  namespaceBoundary: { oneIn: 16, parts: times(1, "neighbour", namespaceBoundary) },
   replacedTrees: { oneIn: 16, parts: times(1, "replacer", replacedTrees) },
   purgedItems: { oneIn: 25, parts: times(2, "purged-items", purgedItems) },
 } as const;

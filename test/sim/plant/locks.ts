@@ -156,6 +156,16 @@ export const LOCKS: readonly Bug[] = [
     overrides: only("slot"),
   },
   {
+    name: "a deletion forgets its namespace",
+    file: "dist/state/kernel/apply-context.js",
+    find: "this.namespace = namespace;",
+    replace: "",
+    withinSeeds: 5,
+    why: "emptying a namespace gives the lock with its name to another client",
+    overrides: only("neighbour"),
+    by: /ended the outside lock/,
+  },
+  {
     name: "a second lock uses a private lease",
     file: "dist/state/core/kv/check.js",
     find: "state.applying.format < SINCE.unsharedPrivateLeases",
