@@ -17,6 +17,7 @@
 import { assert } from "../../../base/assert.js";
 import { allowingForElection } from "../../../base/election-timing.js";
 import { formatNodeId, type NodeId, type Term } from "../../../base/ids.js";
+import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { Bytes } from "../../../base/ports.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../../log/port/index.js";
 import type { CommandResult } from "../../../state/index.js";
@@ -26,6 +27,7 @@ import type { SnapshotPace } from "../../host/snapshots/pace.js";
 import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
 import type { ReplicaLimits } from "../limits.js";
 import {
+  commandTooLarge,
   loading,
   noQuorum,
   outcomeUnknown,
@@ -36,6 +38,12 @@ import {
 import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
 import { ForwardingClient, type ForwardingOutcome } from "./forwarding-client.js";
 import { callerOf, Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
+
+/**
+ * A command must fit into one log entry with the entry's header. It can be larger than its request,
+ * because it has full names and both ends of each range.
+ */
+const MAX_COMMAND_BYTES = SHARED_LIMITS.maxEntryBytes - 32;
 
 const NO_BYTES = new Uint8Array(0);
 const WITHOUT_ANSWER: readonly string[] = ["REQUEST_EXPIRED", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
@@ -125,6 +133,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    */
   admissionFailure(length: number): Failure | null {
     if (this.#stopping) return shuttingDown();
+    if (length > MAX_COMMAND_BYTES) return commandTooLarge(length, MAX_COMMAND_BYTES);
     if (this.pending >= this.#limits.maxPendingProposals) {
       return overloaded("commands", this.#limits.maxPendingProposals);
     }

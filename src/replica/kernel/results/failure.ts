@@ -35,6 +35,12 @@ export const overloaded = (what: string, limit: number): Failure => ({
   details: { limit },
 });
 
+export const commandTooLarge = (bytes: number, limitBytes: number): Failure => ({
+  code: "BODY_TOO_LARGE",
+  message: `the write would take ${bytes} bytes in the log, and the limit is ${limitBytes}; split it into smaller writes`,
+  details: { limitBytes },
+});
+
 export const tooSlow = (limitMs: number): Failure => ({
   code: "OVERLOADED",
   message: `this node has more pending reads than it can serve in ${limitMs} ms; retry later or try another node`,

@@ -1,0 +1,30 @@
+/** A request that fits into a frame can become a command that does not fit into a log entry. */
+import { LIMITS } from "holdfast-protocol";
+import { expect, test } from "vitest";
+import { SHARED_LIMITS } from "../../../src/base/limits.js";
+import { Cluster } from "../../replica/cluster.js";
+import { Caller } from "./programs.js";
+
+const puts = (count: number, bytes: number) =>
+  Array.from({ length: count }, (_, n) => ({ put: { key: `k${n}`, value: "v".repeat(bytes) } }));
+
+test.each([
+  ["the prefix of a namespace", "n".repeat(100), puts(128, 32_700)],
+  [
+    "the ends of ranges",
+    "",
+    [...puts(100, 41_600), ...Array(28).fill({ delete: { prefix: "p".repeat(1_000) } })],
+  ],
+])("a transaction that outgrows a log entry by %s is rejected", (_, namespace, success) => {
+  expect(JSON.stringify({ id: 1, op: "kv.txn", params: { success } }).length).toBeLessThan(
+    LIMITS.frameBytes,
+  );
+  const s = new Cluster(3);
+  for (const node of [1, 2]) {
+    const caller = new Caller(s, namespace, {}, node);
+    expect(caller.call("kv.txn", { success }).error).toMatchObject({ code: "BODY_TOO_LARGE" });
+    expect(caller.call("kv.txn", { success: success.slice(1) }).ok.succeeded).toBe(true);
+  }
+  for (const { payload } of s.logs.committed)
+    expect(payload.length).toBeLessThanOrEqual(SHARED_LIMITS.maxEntryBytes);
+});
