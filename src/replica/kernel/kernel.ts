@@ -208,7 +208,8 @@ export class Kernel extends KernelParts {
       return this.#notYet(newer, newerOption(command, BASE_ENTRY_FORMAT) === null);
     const caller = callerOf(proposer) ?? UNKNOWN;
     const namespace = this.#namespaceFor(command, identity, proposer);
-    if (typeof namespace === "object") return namespace;
+    if (typeof namespace === "object")
+      return this.#rejectUnlessAnswered(command, identity, proposer, namespace);
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
     const origin: Mutable<Origin> = caller.user === 0 ? { boot, number } : { boot, number, caller };
@@ -256,11 +257,35 @@ export class Kernel extends KernelParts {
     const { state, entryFormat } = this.machine;
     if (entryFormat >= SINCE.namespaceBoundary) return prefix;
 
-    const id = identity === null || "client" in identity ? identity : identity.key;
-    if (id !== null && hasStoredResponse(state, call.caller, id)) return undefined;
     const failure = boundaryFailure(state, prefix, targets);
-    if (failure !== "undecided") return failure ?? undefined;
+    if (failure === null || this.#isAnswered(call.caller, identity)) return undefined;
+    if (failure !== "undecided") return failure;
     return this.#notYet("a write that could end a lock outside the namespace", false);
+  }
+
+  #isAnswered(caller: Caller, identity: RequestIdentity | null): boolean {
+    if (identity === null) return false;
+    const id = "client" in identity ? identity : identity.key;
+    return hasStoredResponse(this.machine.state, caller, id);
+  }
+
+  /**
+   * Rejects a command, unless it is the retry of a request that another node has accepted. Only a
+   * command that has no further effect is proposed this late, so writes keep their order.
+   */
+  #rejectUnlessAnswered(
+    command: Command,
+    identity: RequestIdentity | null,
+    proposer: Proposer,
+    failure: Failure,
+  ): null {
+    const run = (): void => {
+      const isAnswered = this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity);
+      const refused = isAnswered ? this.propose(command, identity, proposer) : failure;
+      if (refused !== null) proposer.failed(refused);
+    };
+    this.reads.read({ run, fail: error => proposer.failed(error) });
+    return null;
   }
 
   /** Logs the command if enforced access control would deny the command. */

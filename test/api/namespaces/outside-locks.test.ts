@@ -107,6 +107,52 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
     expectUntouched();
   });
 
+  test("a follower that has not applied an etcd client's lease does not end its lock", () => {
+    const { s, root, inside } = world(cluster());
+    s.log(2).lagging = true;
+    const { lease } = root.call("lease.grant", { ttlMs: 60_000 }).ok;
+    root.call("kv.put", { key: `a/b/${lease}`, value: "", lease });
+    root.call(...HOLDS["etcd lock"]);
+    const before = root.call("kv.range").ok.records;
+    inside.call("kv.put", { key: LEASE, value: "inside" });
+    inside.call("kv.txn", { success: [{ delete: { key: lease } }] });
+    expect(root.call("kv.range").ok.records).toEqual(before);
+  });
+
+  test("a worker keeps its partition after it has left the set", () => {
+    const { root, inside } = world(cluster());
+    const { key, expectUntouched } = hold(root, "partition");
+    root.call("partition.leave", { name: "a/b", lease: LEASE });
+    inside.call("lock.break", { key, force: true });
+    inside.call("kv.delete", { key });
+    inside.call("kv.delete", ALL);
+    expectUntouched();
+  });
+
+  test.each(["a/b", "a/b/1"])("nothing inside ends the lock delay of %s", name => {
+    const { s, root, inside } = world(cluster());
+    root.call("lock.configure", { name, lockDelayMs: 50_000 });
+    const { key, token } = root.call("lock.acquire", { name, ttlMs: 1_000 }).ok;
+    s.loop.advance(5_000);
+    for (const request of endings(key.slice("a/b/".length), token)) inside.call(...request);
+    expect(root.call("lock.inspect", { name }).ok.holders).toMatchObject([{ key }]);
+  });
+
+  test("the retry of a deletion gets its response from a follower that lags", () => {
+    const { s, root } = world(cluster());
+    const hello = { client: "00112233445566aa" };
+    s.log(2).lagging = true;
+    root.call("kv.put", { key: "a/b/1700000000000", value: "" });
+    const txn = { success: [{ delete: { key: "1700000000000" } }] };
+    const first = new Caller(s, "a/b", hello).call("kv.txn", txn);
+    const retried = new Caller(s, "a/b", hello, 2).send("kv.txn", txn);
+    s.loop.advance(40);
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    s.loop.advance(40);
+    expect([first.ok.succeeded, retried()]).toEqual([true, first]);
+  });
+
   test("a deletion that races with the acquire does not end the grant", () => {
     const { s, root } = world(cluster());
     const inside = new Caller(s, "a/b");
@@ -154,6 +200,9 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
       expect(inside.call("kv.txn", { success: [{ delete: { key } }] }).ok.succeeded).toBe(true);
       expect(inside.call("kv.delete", { key }).ok).toMatchObject({ deleted: 0 });
     }
+    const absent = [{ key: "42" }, { key: "users/", rangeEnd: "v" }, { key: "!", rangeEnd: "-" }];
+    const success = absent.map(span => ({ delete: span }));
+    expect(inside.call("kv.txn", { success }).ok.succeeded).toBe(true);
     inside.call("lock.acquire", { name: "cafe/x", lease });
     expect(inside.call("kv.delete", { ...ALL, prefix: "cafe/" }).ok).toMatchObject({ deleted: 1 });
   });
@@ -179,14 +228,6 @@ test("a deletion with locks ends the locks inside, and counts the requests that 
     for (let at = 0; at < keys; at++) inside.call("kv.put", { key: `k${at}`, value: "" });
     expect(inside.call("kv.delete", ALL).ok).toMatchObject({ deleted: keys + 1, lockKeysKept: 4 });
   }
-});
-
-test("a partition's request stays during its lock delay", () => {
-  const { s, root, inside } = world();
-  root.call("lock.configure", { name: "a/b/1", lockDelayMs: 50_000 });
-  root.call("lock.acquire", { name: "a/b/1", ttlMs: 1_000 });
-  s.loop.advance(5_000);
-  expect(inside.call("kv.delete", ALL).ok).toMatchObject({ deleted: 0, lockKeysKept: 1 });
 });
 
 test("an acknowledgement does not overwrite a request outside", () => {

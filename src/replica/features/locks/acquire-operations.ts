@@ -69,6 +69,8 @@ function find(call: AcquireCall, key: string, proposer: Proposer): void {
 function statusFor({ core, context: { namespace } }: AcquireCall, key: string): CommandResult {
   const { state } = core.machine;
   const outside =
-    namespace === undefined ? null : checkBoundary(state, namespace, [{ grant: { key } }]);
+    namespace === undefined
+      ? null
+      : checkBoundary(state, namespace, [{ grant: { key }, isOwn: true }]);
   return outside ?? confirmedRequest(state, key);
 }

@@ -64,7 +64,8 @@ export function findRequest(state: ReadonlyState, grant: GrantRef): ActiveReques
   return "token" in grant && record.request.mode === "shared" ? undefined : record;
 }
 
-function recordOf(state: ReadonlyState, grant: GrantRef): KvRecord | undefined {
+/** Unlike `findRequest`, this also finds a request in its lock delay. */
+export function recordOf(state: ReadonlyState, grant: GrantRef): KvRecord | undefined {
   if ("key" in grant) return state.kv.get(currentKey(state, grant.key));
   const key = state.lockQueues.get(grant.name)?.keyOfToken(grant.token);
   return key === undefined ? undefined : state.kv.get(key);

@@ -8,18 +8,24 @@ import { existingLease } from "../../core/access/permission-checks.js";
 import { invalidBecause } from "../../core/kv/check.js";
 import type { PutStep, Txn } from "../../core/kv/command-types.js";
 import { lockNameOfNewKey, sequenceNumberOf } from "../../core/kv/sequence.js";
-import { findRequest } from "../../core/lock/grant-status.js";
+import { recordOf } from "../../core/lock/grant-status.js";
 import type { Command, GrantRef, KeySpan } from "../../kernel/command/command.js";
 import type { Refusal } from "../../kernel/command/result.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
-import { isLockInside, isOutsideRequest } from "./inside.js";
+import { isLockInside, isOutsideRequest, mayPrecedeSet } from "./inside.js";
 
 /** A part of a command that could acquire, change or end a lock outside. */
 export type Target =
   | { readonly lock: string }
-  | { readonly grant: GrantRef }
+  | GrantTarget
   | { readonly put: Put }
   | { readonly deletion: KeySpan };
+
+interface GrantTarget {
+  readonly grant: GrantRef;
+  /** Set if the caller acts as the request's own client, which releases it or waits for it. */
+  readonly isOwn: boolean;
+}
 
 type Put = Pick<PutStep, "key" | "lease" | "isDirectory">;
 
@@ -34,7 +40,12 @@ export function targetsOf(command: Command, prefix: string): Target[] {
   return partsOf(command).filter(target => {
     if ("lock" in target) return has(LOCK_FORM, target.lock);
     if ("put" in target) return has(KEY_FORM, target.put.key);
-    if ("deletion" in target) return has(KEY_FORM, stemOf(target.deletion));
+    if ("deletion" in target) {
+      const span = target.deletion;
+      if ("key" in span) return has(KEY_FORM, span.key);
+      const isBeside = span.from >= `${prefix}g` || (span.to !== null && span.to <= `${prefix}0`);
+      return !isBeside && has(KEY_FORM, stemOf(span.from, span.to));
+    }
     const { grant } = target;
     return "key" in grant ? has(KEY_FORM, grant.key) : has(LOCK_FORM, grant.name);
   });
@@ -59,7 +70,8 @@ function partsOf(command: Command): Target[] {
   }
   if (!("grant" in command)) return [];
   const { grant } = command;
-  return ["key" in grant || "token" in grant ? { grant } : { lock: grant.name }];
+  const isOwn = command.kind === "lock.release";
+  return ["key" in grant || "token" in grant ? { grant, isOwn } : { lock: grant.name }];
 }
 
 const partsOfTxn = ({ success, failure }: Txn): Target[] =>
@@ -70,10 +82,8 @@ const partsOfTxn = ({ success, failure }: Txn): Target[] =>
     return step.op === "append" && existingLease(step.lease) !== "" ? [{ lock: step.prefix }] : [];
   });
 
-/** Returns a text with which all keys of the span begin. */
-function stemOf(span: KeySpan): string {
-  if ("key" in span) return span.key;
-  const { from, to } = span;
+/** Returns a text with which all keys of the range begin. */
+function stemOf(from: string, to: string | null): string {
   if (to === prefixEnd(from)) return from;
   let length = 0;
   while (length < from.length && from[length] === to?.[length]) length++;
@@ -88,12 +98,18 @@ export function checkBoundary(
 ): Refusal | null {
   for (const target of targets) {
     if ("lock" in target && !isLockInside(state, prefix, target.lock)) return outside("name");
-    if ("grant" in target && isOutsideRequest(state, prefix, findRequest(state, target.grant)))
+    if ("grant" in target && isOutsideGrant(state, prefix, target))
       return outside("key" in target.grant ? "key" : "name");
     const refused = "put" in target ? checkPut(state, prefix, target.put) : null;
     if (refused !== null) return refused;
   }
   return null;
+}
+
+function isOutsideGrant(state: ReadonlyState, prefix: string, target: GrantTarget): boolean {
+  const record = recordOf(state, target.grant);
+  if (record === undefined || !isOutsideRequest(state, prefix, record)) return false;
+  return !(target.isOwn && mayPrecedeSet(state, prefix, record));
 }
 
 function checkPut(state: ReadonlyState, prefix: string, put: Put): Refusal | null {
@@ -129,9 +145,14 @@ export function isSafeUnchecked(
   const named = "put" in target ? target.put : "grant" in target ? target.grant : target.deletion;
   if ("from" in named) return false;
   if (("key" in named ? sequenceNumberOf(named.key) : named.token) > state.revision) return "later";
-  if (!("key" in named) || "put" in target) return true;
+  if (!("key" in named)) return true;
   const record = state.kv.get(named.key);
-  if (record !== undefined) return !isOutsideRequest(state, prefix, record);
-  // The key of an etcd client has no revision in its name, so it may exist in a newer state.
-  return sequenceNumberOf(named.key) > 0 || named.key.includes("/", prefix.length);
+  if (record !== undefined)
+    return !("deletion" in target && isOutsideRequest(state, prefix, record));
+  // An etcd client's key is named after its lease, and may exist in a newer state.
+  const lease = named.key.slice(prefix.length);
+  return !state.leases.has(lease) && ("put" in target || !GENERATED_LEASE.test(lease));
 }
+
+/** Nodes generate lease IDs of 53 random bits, and etcd's lock recipe uses such a lease. */
+const GENERATED_LEASE = /^[0-9a-f]{8,14}$/;

@@ -56,23 +56,25 @@ export function isRunning({ lockQueues }: ReadonlyState, job: string): boolean {
   return isFound;
 }
 
-/**
- * Whether a key with the prefix is a request for a lock outside. A program inside that had
- * requested the lock `7` before the partition set existed must still be able to release it.
- */
+/** Whether a key with the prefix is a request for a lock outside. */
 export function isOutsideRequest(
   state: ReadonlyState,
   prefix: string,
   record: KvRecord | undefined,
 ): boolean {
   if (record === undefined || record.request === null) return false;
-  const { request, lease } = record;
+  const { name, extra } = record.request;
   const own = namespaceOf(prefix);
-  if (request.name === own || request.extra.claim?.job === own) return true;
-  if (!isPartition(state, prefix, request.name)) return false;
-  // A request in its lock delay has no lease.
-  return lease === "" || state.partitions.joinedBy(lease).includes(own);
+  return name === own || extra.claim?.job === own || isPartition(state, prefix, name);
 }
+
+/**
+ * Whether a request for a partition of the outside set can be a request from inside that is older
+ * than the set. Its client must still be able to give it up.
+ */
+export const mayPrecedeSet = (state: ReadonlyState, prefix: string, record: KvRecord): boolean =>
+  isPartition(state, prefix, record.request?.name ?? "") &&
+  !state.partitions.joinedBy(record.lease).includes(namespaceOf(prefix));
 
 /**
  * Returns the number of a lease's keys inside. Returns null if the lease has no key, claim or
