@@ -10,7 +10,7 @@ import {
   reportError,
   withContext,
 } from "../frame/context.js";
-import { endpointsOption } from "../frame/endpoints.js";
+import { endpointsOption, prefixOf, rootOption } from "../frame/endpoints.js";
 import { EXIT, exitCodeOf } from "../frame/output/exit-codes.js";
 import { nameArgument } from "../frame/output/name-argument.js";
 import { action, clusterCommand, wholeNumber } from "../frame/program.js";
@@ -73,6 +73,13 @@ function adviceOn(work: Restoration, file: string | Error, options: UndeleteOpti
   const where =
     options.resume === undefined ? "a file" : "a new file, so you can delete the old file";
   return `${done}, and saved ${rest} in ${where}; to finish, run:\n  ${command}${endpointsOption(options)}`;
+}
+
+/** A namespace lists the key that equals its prefix as the empty key, but cannot write that key. */
+function adviceOnEmptyKey(options: UndeleteOptions): string {
+  const key = prefixOf(options.endpoints);
+  const command = `holdfast undelete ${nameArgument(key, "KEY")} --revision ${options.revision}`;
+  return `the key ${key} can be restored only outside the namespace; run:\n  ${command}${rootOption(options)}`;
 }
 
 async function restore(context: Context, plan: Plan, options: UndeleteOptions): Promise<number> {
@@ -148,8 +155,10 @@ export function undelete(): Command {
       // Read everything before the first write, which could push the revision out of the history.
       const { deleted, existing } = await deletedSince(context.client, span, revision);
       // Without its lease, a key would never expire, and the key of a lock would block the lock.
-      const keys = deleted.filter(({ lease }) => lease === undefined);
-      return restore(context, { keys, existing, leased: deleted.length - keys.length }, options);
+      const plain = deleted.filter(({ lease }) => lease === undefined);
+      const keys = plain.filter(({ key }) => key.length > 0);
+      if (keys.length < plain.length) context.say(adviceOnEmptyKey(options));
+      return restore(context, { keys, existing, leased: deleted.length - plain.length }, options);
     });
   });
 }
