@@ -1,17 +1,29 @@
 /** `get` reads one key, and `range` lists many keys. */
+import { Option } from "commander";
 import type { Entry } from "holdfast-client";
-import { type CommonOptions, type Context, withContext } from "../frame/context.js";
+import {
+  type CommonOptions,
+  type Context,
+  DEFAULT_TIMEOUT_MS,
+  withContext,
+} from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { printable } from "../frame/output/table.js";
-import { action, clusterCommand, wholeNumber } from "../frame/program.js";
+import { action, clusterCommand, waitMs, wholeNumber } from "../frame/program.js";
 import { document, entriesTable } from "./entries.js";
 import { readEntry, readListing } from "./listing.js";
+import { awaitEntry } from "./wait.js";
 
 interface ReadOptions extends CommonOptions {
   readonly keysOnly?: boolean;
   readonly limit?: number;
   readonly serializable?: boolean;
   readonly revision?: number;
+}
+
+interface GetOptions extends ReadOptions {
+  readonly prefix?: boolean;
+  readonly wait?: number;
 }
 
 const viewOf = ({ serializable, revision }: ReadOptions) => ({
@@ -30,9 +42,7 @@ async function list(context: Context, prefix: string, options: ReadOptions): Pro
   return EXIT.done;
 }
 
-async function getOne(context: Context, key: string, options: ReadOptions): Promise<number> {
-  const { client, json, printJson, say } = context;
-  const entry = await readEntry(client, { key, ...viewOf(options) });
+function printEntry({ json, printJson, say }: Context, key: string, entry: Entry | null): number {
   if (entry === null) {
     if (json) printJson(null);
     else say(`no such key: ${printable(key)}`);
@@ -41,6 +51,19 @@ async function getOne(context: Context, key: string, options: ReadOptions): Prom
   if (json) printJson(document(entry));
   else writeValue(entry);
   return EXIT.done;
+}
+
+const getOne = async (context: Context, key: string, options: ReadOptions): Promise<number> =>
+  printEntry(context, key, await readEntry(context.client, { key, ...viewOf(options) }));
+
+/** The wait includes the wait for the cluster, which may start at the same time as the script. */
+function waitForOne(key: string, limitMs: number, options: CommonOptions): Promise<number> {
+  const deadlineMs = performance.now() + limitMs;
+  return withContext(
+    options,
+    async context => printEntry(context, key, await awaitEntry(context.client, key, deadlineMs)),
+    { patienceMs: Math.max(limitMs, options.timeout ?? DEFAULT_TIMEOUT_MS) },
+  );
 }
 
 /** A serializable read needs no quorum, so the command must not wait for one. */
@@ -62,10 +85,17 @@ const readOptions = (command: ReturnType<typeof clusterCommand>) =>
 export function get() {
   const command = readOptions(clusterCommand("get", "Print the value of a key."))
     .argument("<key>")
-    .option("--prefix", "list all keys that begin with KEY, like holdfast range");
-  return action<ReadOptions & { readonly prefix?: boolean }>(command, ([key = ""], options) =>
-    reading(options, context => (options.prefix === true ? list : getOne)(context, key, options)),
-  );
+    .option("--prefix", "list all keys that begin with KEY, like holdfast range")
+    .addOption(
+      new Option("--wait <duration>", "wait up to this long for the key to exist")
+        .argParser(waitMs)
+        .conflicts(["prefix", "revision", "serializable"]),
+    );
+  return action<GetOptions>(command, ([key = ""], options) => {
+    if (options.wait !== undefined) return waitForOne(key, options.wait, options);
+    const read = options.prefix === true ? list : getOne;
+    return reading(options, context => read(context, key, options));
+  });
 }
 
 /** Writes the bytes unchanged, and adds a final newline only in a terminal. */

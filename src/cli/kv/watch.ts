@@ -1,5 +1,6 @@
 /** `watch` follows the changes to a key or a prefix, and can run a command for each change. */
 
+import { constants } from "node:os";
 import { setImmediate } from "node:timers/promises";
 import { Option } from "commander";
 import type { Change, Client } from "holdfast-client";
@@ -36,7 +37,10 @@ on stderr and the watch continues.
 
 With --current, each existing key first appears as a put, in the order in which
 the keys were last written. Without --prefix, a missing KEY appears as a delete.
-No change between those values and the watch is lost.`;
+No change between those values and the watch is lost.
+
+After a reader such as head has exited, the watch exits at the next change. To
+wait until a key exists, use holdfast get KEY --wait 5m.`;
 
 /** Returns the event for a key that does not exist at `revision`. */
 function absenceOf(key: string, revision: number): Change {
@@ -62,6 +66,17 @@ async function* withCurrent(client: Client, { signal, ...span }: Watched): Async
   yield* changes;
 }
 
+const BROKEN_PIPE = 128 + constants.signals.SIGPIPE;
+
+/**
+ * CMD may have lost the reader of standard output, or only a pipe of its own. Only a write can tell
+ * the two apart. If the write fails, the handler in ../frame/reader.ts exits.
+ */
+async function exitIfUnread(): Promise<void> {
+  await new Promise(resolve => process.stdout.write("\n", resolve));
+  await setImmediate();
+}
+
 async function follow(
   { json, print, printJson, say }: Context,
   changes: AsyncIterable<Change>,
@@ -78,6 +93,7 @@ async function follow(
       // A signal that was sent before CMD exited may reach this process slightly later. Let the
       // signal handler run first, so that an interrupted CMD is not reported as a failure.
       await setImmediate();
+      if (code === BROKEN_PIPE) await exitIfUnread();
       if (code !== 0 && !signal.aborted)
         say(`CMD exited with ${code} for ${printable(change.key)} at revision ${change.revision}`);
     } else if (json) printJson(changeDocument(change));
