@@ -2,6 +2,7 @@
 import { type Client, HoldfastError } from "holdfast-client";
 import { LIMITS, type WireResultOf } from "holdfast-protocol";
 import type { Conditions } from "./guards.js";
+import { reworded } from "./reworded.js";
 
 export interface DeleteBelow {
   readonly prefix: string;
@@ -67,11 +68,6 @@ export async function deleteInSteps(client: Client, what: DeleteBelow): Promise<
     );
   }
   return { deleted, before, lockKeysKept };
-}
-
-function reworded(cause: HoldfastError, message: string): HoldfastError {
-  const { code, details, retryable, outcome } = cause;
-  return new HoldfastError({ code, message, details, retryable, outcome, cause });
 }
 
 export async function deleteBelow(client: Client, what: DeleteBelow): Promise<Deleted> {
