@@ -92,6 +92,16 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     group: KEYS,
     load: async () => (await import("./kv/commands.js")).kvCommands,
   },
+  {
+    names: ["export"],
+    group: KEYS,
+    load: async () => [(await import("./kv/export.js")).exportCommand],
+  },
+  {
+    names: ["import"],
+    group: KEYS,
+    load: async () => [(await import("./kv/import.js")).importCommand],
+  },
   { names: ["watch"], group: KEYS, load: async () => [(await import("./kv/watch.js")).watch] },
   {
     names: ["lease"],
