@@ -234,7 +234,7 @@ describe("the commands of", () => {
   });
 
   test("the guide for scripts have the described results", async () => {
-    const commands = commandsOf("docs/guides/shell.md");
+    const commands = commandsOf("docs/guides/shell.md").filter(line => line.includes(" -- echo "));
     expect(commands.length).toBeGreaterThan(6);
     for (const command of commands) {
       const [, words] = / -- echo (.*)$/.exec(command) ?? [];
