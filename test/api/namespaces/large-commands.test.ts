@@ -28,3 +28,15 @@ test.each([
   for (const { payload } of s.logs.committed)
     expect(payload.length).toBeLessThanOrEqual(SHARED_LIMITS.maxEntryBytes);
 });
+
+test("commands that share an entry leave room for their lengths", () => {
+  const s = new Cluster(1, { maxEntryBytes: 1_000 });
+  const caller = new Caller(s, "");
+  for (let bytes = 900; bytes < 965; bytes++) {
+    caller.send("kv.put", { key: "small", value: "" });
+    expect(caller.call("kv.put", { key: "large", value: "v".repeat(bytes) }).ok).toBeDefined();
+  }
+  const longest = Math.max(...s.logs.committed.map(({ payload }) => payload.length));
+  expect(longest).toBeGreaterThan(950);
+  expect(longest).toBeLessThanOrEqual(1_000);
+});

@@ -54,6 +54,8 @@ interface UncommittedEntry {
  * so a larger entry would delay each of its commands.
  */
 const FULL_BYTES = 512 * 1024;
+/** An upper bound of an entry's header, which can still grow, and of one command's length prefix. */
+export const FRAMING_BYTES = 32;
 /**
  * Entries are not held back if their commands are larger than this on average. The overhead of
  * another entry is small compared with such commands.
@@ -237,7 +239,7 @@ export class EntryBatcher {
     return (
       this.#builder.length >= FULL_BYTES ||
       this.#commands >= this.#limits.maxCommandsPerEntry ||
-      this.#builder.length + more.length > this.#limits.maxEntryBytes ||
+      this.#builder.length + more.length + FRAMING_BYTES > this.#limits.maxEntryBytes ||
       !this.#builder.hasRoomFor(head)
     );
   }

@@ -35,7 +35,7 @@ import {
   shuttingDown,
   unavailable,
 } from "../results/failure.js";
-import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
+import { type BatchSource, type EntryBatcher, FRAMING_BYTES } from "./entry-batcher.js";
 import { ForwardingClient, type ForwardingOutcome } from "./forwarding-client.js";
 import { callerOf, Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
 
@@ -43,7 +43,7 @@ import { callerOf, Proposal, ProposalTable, type Proposer, STAGE } from "./propo
  * A command must fit into one log entry with the entry's header. It can be larger than its request,
  * because it has full names and both ends of each range.
  */
-const MAX_COMMAND_BYTES = SHARED_LIMITS.maxEntryBytes - 32;
+const MAX_COMMAND_BYTES = SHARED_LIMITS.maxEntryBytes - FRAMING_BYTES;
 
 const NO_BYTES = new Uint8Array(0);
 const WITHOUT_ANSWER: readonly string[] = ["REQUEST_EXPIRED", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
