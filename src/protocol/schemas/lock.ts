@@ -165,6 +165,9 @@ export const LockInspectParams = record({
   limit: Type.Optional(
     count("The maximum number of waiters; default 1000.", 1, LIMITS.rangeRecords),
   ),
+  skip: Type.Optional(
+    count("The number of holders, and of waiters, to skip. Used for pagination.", 0, 1_000_000),
+  ),
   consistency: Type.Optional(Consistency),
 });
 const Transition = record({
@@ -242,6 +245,9 @@ export const LockListParams = record({
   ),
   foldSets: Type.Optional(
     flag("With `orderBy: wait`, list only the first lock of each partition set, with `set`."),
+  ),
+  omitElections: Type.Optional(
+    flag("With `orderBy: wait`, omit the locks that `election.list` returns."),
   ),
   onlyVisible: Type.Optional(OnlyVisible),
   consistency: Type.Optional(Consistency),

@@ -70,6 +70,43 @@ describe("the chain of waits", () => {
   });
 });
 
+describe("pages of locks", () => {
+  it("omits elections on request, also from the total", () => {
+    const { s, lease, request } = start();
+    request("deploy", lease("web1"));
+    s.result(s.client().call("election.campaign", { name: "boss", lease: lease("a"), value: "a" }));
+    s.loop.advance(2_000);
+    const list = (omitElections: boolean) =>
+      s.result(s.client().call("lock.list", { orderBy: "wait", omitElections }));
+    expect(list(true)).toMatchObject({ locks: [{ name: "deploy" }], total: 1 });
+    expect(list(false).total).toBe(2);
+  });
+
+  it("skips holders and waiters separately", () => {
+    const { s, lease } = start();
+    for (const owner of "abcde")
+      s.client().call("lock.acquire", {
+        name: "pool",
+        permits: 2,
+        lease: lease(owner),
+        owner,
+        waitMs: -1,
+      });
+    s.loop.advance(1_000);
+    const owners = (skip: number) => {
+      const page = s.result(s.client().call("lock.inspect", { name: "pool", limit: 2, skip }));
+      return [page.holders, page.waiters].map(list => list.map(({ owner }) => owner).join(""));
+    };
+    expect([0, 1, 2, 3, 1_000_000].map(owners)).toEqual([
+      ["ab", "cd"],
+      ["b", "de"],
+      ["", "e"],
+      ["", ""],
+      ["", ""],
+    ]);
+  });
+});
+
 describe("a list with folded sets", () => {
   function withSet() {
     const stage = start();

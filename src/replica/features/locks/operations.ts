@@ -158,9 +158,9 @@ const DEFAULT_SHOWN = 1000;
 
 export const inspect: Handler<"lock.inspect"> = (call, params) => {
   const { core } = call;
-  const { name, limit = DEFAULT_SHOWN } = params;
+  const { name, limit = DEFAULT_SHOWN, skip } = params;
   const read = (): void => {
-    const queue = inspectLock(core.machine.state, name, limit);
+    const queue = inspectLock(core.machine.state, name, limit, skip);
     const { revision } = core.machine;
     const now = core.clusterNowMs();
     const quietForMs = core.quietForMs();
@@ -300,6 +300,7 @@ function listByWait(call: PendingCall<"lock.list">, params: ParamsOf<"lock.list"
     const names = owned && new Set(owned.queues.map(({ name }) => name));
     const matching = locks.filter(
       ({ name, kind }) =>
+        !(params.omitElections === true && kind === "election") &&
         (names?.has(name) ?? name.startsWith(prefix)) &&
         name.slice(sees.namespace?.length).toLowerCase().includes(wanted) &&
         sees({ kind, name }),

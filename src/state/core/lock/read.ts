@@ -126,7 +126,12 @@ export function checkGrant(state: ReadonlyState, grant: GrantRef): GrantStatus {
  * Describes one lock. The response is filled in this order until it is full: holders, waiters,
  * ended requests, and keys that are not lock requests.
  */
-export function inspectLock(state: ReadonlyState, name: string, maxWaiters: number): LockQueueView {
+export function inspectLock(
+  state: ReadonlyState,
+  name: string,
+  maxWaiters: number,
+  skip = 0,
+): LockQueueView {
   const queue = state.lockQueues.get(name);
   const size = queue?.size ?? 0;
   const granted = queue?.granted ?? 0;
@@ -134,9 +139,15 @@ export function inspectLock(state: ReadonlyState, name: string, maxWaiters: numb
   return {
     name,
     rule: settingsViewOf(state, name),
-    holders: requestViews(state, name, 0, Math.min(granted, maxWaiters), budget),
+    holders: requestViews(
+      state,
+      name,
+      skip,
+      Math.max(0, Math.min(granted - skip, maxWaiters)),
+      budget,
+    ),
     holderCount: granted,
-    waiters: requestViews(state, name, granted, maxWaiters, budget),
+    waiters: requestViews(state, name, granted + skip, maxWaiters, budget),
     waiterCount: size - granted,
     recent: takeWithinBudget(queue?.recent() ?? [], budget, endedRequestBytes).map(
       endedRequestView,
