@@ -6,6 +6,7 @@ import * as activity from "./activity.js";
 import * as client from "./client.js";
 import * as cluster from "./cluster.js";
 import * as diagnosis from "./diagnosis.js";
+import * as election from "./election.js";
 import { count, marked, record, text } from "./fields.js";
 import { JOB_OPERATIONS as JOB } from "./job.js";
 import * as lock from "./lock.js";
@@ -27,6 +28,7 @@ export const LiveNextParams = record({
       read("lock.list", lock.LockListParams),
       read("lock.inspect", lock.LockInspectParams),
       read("election.list", client.ElectionListParams),
+      read("election.leader", election.ElectionLeaderParams),
       read("queue.list", queue.QueueListParams),
       read("queue.inspect", queue.QueueInspectParams),
       read("queue.items", queue.QueueItemsParams),
@@ -64,6 +66,7 @@ export const LiveNextResult = record({
       answer("lock.list", lock.LockListResult),
       answer("lock.inspect", lock.LockInspectResult),
       answer("election.list", client.ElectionListResult),
+      answer("election.leader", election.ElectionLeaderResult),
       answer("queue.list", queue.QueueListResult),
       answer("queue.inspect", queue.QueueInspectResult),
       answer("queue.items", queue.QueueItemsResult),
