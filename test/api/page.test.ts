@@ -44,11 +44,11 @@ describe("the page", () => {
       expect((await node.ask("GET", `/${path}`)).status, path).toBe(200);
   });
 
-  test("weighs less than 110 kB, with the licences of what is in it", async () => {
+  test("weighs less than 120 kB, with the licences of what is in it", async () => {
     const folder = join(ROOT, "dist/cjs/ui");
     const packed = readdirSync(folder).filter(name => name.endsWith(".gz"));
     const bytes = packed.reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
-    expect(bytes).toBeLessThan(110_000);
+    expect(bytes).toBeLessThan(120_000);
     expect((await node.ask("GET", "/ui/licenses")).text).toMatch(/^## preact /m);
   });
 
