@@ -53,6 +53,36 @@ function rangeOf({ key, prefix, rangeEnd, toEnd }: Permission): [string, string 
 export const may = (verbs: readonly Verb[], name: Text): boolean =>
   covers(verbs, `${PREFIX}${keyText(name)}/`, `${PREFIX}${keyText(name)}0`);
 
+/** Without a leader, the permissions stay unknown. The web UI then lets the node decide a read. */
+const isUnknownOr = (isAllowed: boolean): boolean => isAllowed || !isAccessKnown();
+
+export const maySee = (name: Text): boolean =>
+  isUnknownOr(may(["read", "write", "lock", "break", "work", "configure"], name));
+
+export const mayRead = (key: Text): boolean =>
+  isUnknownOr(covers(["read"], PREFIX + keyText(key), `${PREFIX}${keyText(key)}\0`));
+
+type Span = { readonly prefix: string; key?: never } | { readonly key: string; prefix?: never };
+const MAX_SPANS = 8;
+
+/**
+ * Returns `prefix` if the user may read all of its keys, and otherwise the first prefixes and
+ * single keys below it that the user may read. A read beyond them would be denied and audited.
+ */
+export function readableSpans(prefix: string): Span[] {
+  const start = PREFIX + keyText(prefix);
+  if (isUnknownOr(covers(["read"], start, endOf(start)))) return [{ prefix }];
+  const spans = new Map<string, Span>();
+  for (const { verbs, key, prefix: granted = key, rangeEnd, toEnd } of access.value.permissions) {
+    const isBelow = typeof granted === "string" && granted.startsWith(PREFIX + prefix);
+    if (!isBelow || !verbs.includes("read") || rangeEnd !== undefined || toEnd === true) continue;
+    const name = granted.slice(PREFIX.length);
+    if (key === undefined) spans.set(name, { prefix: name });
+    else if (name !== "" && !spans.has(name)) spans.set(name, { key: name });
+  }
+  return [...spans.values()].slice(0, MAX_SPANS);
+}
+
 function covers(verbs: readonly Verb[], start: string, end: string | null): boolean {
   const { mayAll, permissions } = access.value;
   if (mayAll) return true;

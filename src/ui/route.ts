@@ -6,7 +6,7 @@
 import { signal } from "@preact/signals";
 import { fromHex, type Text, toHex } from "./words.js";
 
-export const THINGS = ["lock", "queue", "job", "set"] as const;
+export const THINGS = ["lock", "election", "key", "queue", "job", "set"] as const;
 export type Thing = (typeof THINGS)[number];
 export const LISTS = [
   "locks",
@@ -47,17 +47,22 @@ export type Place =
       /** The dedupe key or the ID of an item. */
       readonly find?: string;
     }
-  | {
-      readonly view: List;
-      readonly search: string;
-      readonly skip: number;
-      readonly after?: string;
-    };
+  | ListPlace;
+
+export interface ListPlace {
+  readonly view: List;
+  readonly search: string;
+  readonly skip: number;
+  /** The last name of the previous page. */
+  readonly after?: Text;
+  /** Whether the list of keys includes the keys of locks. */
+  readonly showsLocks?: boolean;
+}
 
 export const OVERVIEW: Place = { view: "overview" };
 
-export const listOf = (view: List, search = "", skip = 0): Place => ({ view, search, skip });
-/** Returns the view for a named resource. Elections and keys use the lock view. */
+export const listOf = (view: List, search = "", skip = 0): ListPlace => ({ view, search, skip });
+/** Returns the view for a named resource. */
 export const thing = (kind: string, name: Text): Place =>
   kind === "member" || kind === "cluster"
     ? listOf("members")
@@ -81,7 +86,9 @@ function parse(query: string): Place {
   const view = LISTS.find(one => one === fields.get("list"));
   if (view === undefined) return OVERVIEW;
   const skip = Math.min(Math.max(Math.trunc(Number(fields.get("skip"))) || 0, 0), 1_000_000);
-  return { view, search: fields.get("search") ?? "", skip, after: fields.get("after") ?? "" };
+  const afterBytes = fields.get("after-hex");
+  const after = afterBytes ? fromHex(afterBytes) : (fields.get("after") ?? "");
+  return { view, search: fields.get("search") ?? "", skip, after, showsLocks: fields.has("locks") };
 }
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
@@ -96,19 +103,22 @@ const encoded = (text: string): string =>
     decodeURIComponent,
   );
 
+const fieldOf = (name: string, text: Text): string =>
+  typeof text === "string" ? `${name}=${encoded(text)}` : `${name}-hex=${toHex(text)}`;
+
 export function urlOf(place: Place): string {
   if (place.view === "overview") return location.pathname;
   if ("name" in place) {
     const { view, name, group, tenant, item, tab, find } = place;
-    const field =
-      typeof name === "string" ? `${view}=${encoded(name)}` : `${view}-hex=${toHex(name)}`;
+    const field = fieldOf(view, name);
     const part = Object.entries({ item, tenant, group, find, tab }).find(([, value]) => value);
     return `${location.pathname}?${field}${part ? `&${part[0]}=${encoded(`${part[1]}`)}` : ""}`;
   }
   const search = place.search === "" ? "" : `&search=${encoded(place.search)}`;
   const skip = place.skip === 0 ? "" : `&skip=${place.skip}`;
-  const after = place.after ? `&after=${encoded(place.after)}` : "";
-  return `${location.pathname}?list=${place.view}${search}${skip}${after}`;
+  const after = place.after ? `&${fieldOf("after", place.after)}` : "";
+  const locks = place.showsLocks ? "&locks" : "";
+  return `${location.pathname}?list=${place.view}${search}${skip}${after}${locks}`;
 }
 
 export const place = signal<Place>(parse(location.search));

@@ -1,62 +1,102 @@
-/** The search field for locks, queues, jobs, sequences, keys and clients. Pressing `/` focuses it. */
-import type { WireResultOf } from "holdfast-protocol";
+/** The search field for names, keys, prefixes of keys, and clients. Pressing `/` focuses it. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { hasLeader, hf } from "./connection.js";
+import { sampleKeys } from "./key-reads.js";
 import { Description, UserText } from "./parts.js";
-import { go, listOf, thing } from "./route.js";
-import { asText, shown } from "./words.js";
+import { go, listOf, type Place, thing } from "./route.js";
+import { asText, shown, type Text } from "./words.js";
 
-type Match =
-  | WireResultOf<"diagnosis.find">["matches"][number]
-  | { readonly kind: "client" | "sequence" | "key"; readonly name: string };
+interface Match {
+  /** The label of the match. */
+  readonly kind: string;
+  readonly name: Text;
+  readonly description?: string;
+  readonly to: Place;
+}
 
+interface Found {
+  readonly matches: readonly Match[];
+  readonly more: boolean;
+}
+
+const NOTHING: Found = { matches: [], more: false };
+/** The number of matches of each kind other than names. */
+const FEW = 4;
 const TYPED_MS = 120;
 const SEQUENCES_WITHIN_MS = 1_000;
 
 /** Only this read needs a leader, so its failure must not delay or hide the other matches. */
-async function findSequences(prefix: string, signal: AbortSignal): Promise<readonly Match[]> {
-  if (!hasLeader.peek()) return [];
-  try {
-    const options = { signal, timeoutMs: SEQUENCES_WITHIN_MS };
-    const { sequences } = await hf().call(
-      "sequence.list",
-      { prefix, limit: 4, onlyVisible: true },
-      options,
-    );
-    return sequences.map(({ name }) => ({ kind: "sequence", name: asText(name) }));
-  } catch {
-    return [];
-  }
+async function findSequences(prefix: string, signal: AbortSignal): Promise<Found> {
+  if (!hasLeader.peek()) return NOTHING;
+  const { sequences, more } = await hf().call(
+    "sequence.list",
+    { prefix, limit: FEW, onlyVisible: true },
+    { signal, timeoutMs: SEQUENCES_WITHIN_MS },
+  );
+  const matches = sequences.map(({ name }) => ({
+    kind: "sequence",
+    name,
+    to: listOf("sequences", asText(name)),
+  }));
+  return { matches, more };
 }
 
-/** Finds names, followed by the owners of clients. */
-async function find(text: string, signal: AbortSignal): Promise<readonly Match[]> {
-  const [{ matches, hasRelatedKeys }, { clients }, sequences] = await Promise.all([
+/** Finds the key `text`, then its prefix, which leads to all matching keys, then the first keys. */
+async function findKeys(text: string, signal: AbortSignal): Promise<Found> {
+  // etcd's v2 API stores the path `a` as `/a`.
+  const spellings = text.startsWith("/") ? [text] : [text, `/${text}`];
+  const samples = (await Promise.all(spellings.map(one => sampleKeys(one, signal)))).flat();
+  const prefixes = samples.flatMap(({ prefix, records, more }) =>
+    prefix !== undefined && (more || records.some(({ key }) => key !== prefix))
+      ? [{ kind: "key prefix", name: prefix, to: listOf("keys", prefix) }]
+      : [],
+  );
+  const names = new Set(samples.flatMap(({ records }) => records.map(({ key }) => key)));
+  const keys = [...names].map(name => ({ kind: "key", name, to: thing("key", name) }));
+  const isExact = ({ name }: Match): boolean => spellings.some(one => one === name);
+  const others = keys.filter(key => !isExact(key));
+  return { matches: [...keys.filter(isExact), ...prefixes, ...others.slice(0, FEW)], more: false };
+}
+
+/** Finds names, sequences, keys and the owners of clients. Exact matches come first. */
+async function find(text: string, signal: AbortSignal): Promise<Found> {
+  const [names, { clients }, sequences, keys] = await Promise.all([
     hf().call("diagnosis.find", { text, limit: 8 }, { signal }),
     hf().call("client.list", { search: text, limit: 20 }, { signal }),
-    findSequences(text, signal),
+    findSequences(text, signal).catch(() => NOTHING),
+    findKeys(text, signal).catch(() => NOTHING),
   ]);
-  const owners = [...new Set(clients.map(({ owner = "" }) => shown(owner)))];
-  const named = owners.filter(owner => owner.toLowerCase().includes(text.toLowerCase()));
-  return [
-    ...(hasRelatedKeys && !matches.some(({ name }) => name === text)
-      ? [{ kind: "key", name: text } as const]
-      : []),
-    ...matches,
-    ...sequences,
-    ...named.slice(0, 4).map(name => ({ kind: "client", name }) as const),
+  const owners = [...new Set(clients.map(({ owner = "" }) => shown(owner)))].filter(owner =>
+    owner.toLowerCase().includes(text.toLowerCase()),
+  );
+  const isExact = ({ kind, name }: Match): boolean => name === text && kind !== "key prefix";
+  const all: Match[] = [
+    ...names.matches.map(match => ({ ...match, to: thing(match.kind, match.name) })),
+    ...sequences.matches,
+    ...keys.matches,
+    ...owners.slice(0, FEW).map(name => ({ kind: "client", name, to: listOf("clients", name) })),
   ];
+  // The lock's view finds the right spelling of a directory or a key, and continues to its view.
+  if (
+    names.hasRelatedKeys &&
+    !all.some(one => isExact(one) || (one.name === `/${text}` && one.kind === "key"))
+  )
+    all.unshift({ kind: "keys", name: text, to: thing("lock", text) });
+  return {
+    matches: [...all.filter(isExact), ...all.filter(match => !isExact(match))],
+    more: names.more || sequences.more || owners.length > FEW,
+  };
 }
 
 /** Returns the matches for `text`, or null while they are loading. */
-function useMatches(text: string): readonly Match[] | null {
-  const [loaded, setLoaded] = useState<{ text: string; matches: readonly Match[] } | null>(null);
+function useFound(text: string): Found | null {
+  const [loaded, setLoaded] = useState<{ text: string; found: Found } | null>(null);
   useEffect(() => {
     if (text === "") return;
     const abort = new AbortController();
     const timer = setTimeout(() => {
       find(text, abort.signal).then(
-        matches => setLoaded({ text, matches }),
+        found => abort.signal.aborted || setLoaded({ text, found }),
         () => {},
       );
     }, TYPED_MS);
@@ -65,7 +105,7 @@ function useMatches(text: string): readonly Match[] | null {
       abort.abort();
     };
   }, [text]);
-  return loaded?.text === text ? loaded.matches : null;
+  return loaded?.text === text ? loaded.found : null;
 }
 
 export function Search() {
@@ -75,7 +115,8 @@ export function Search() {
   const [hasFocus, setFocus] = useState(false);
   /** Whether Enter was pressed before the matches arrived, for example right after a paste. */
   const [isEntered, setEntered] = useState(false);
-  const matches = useMatches(text.trim());
+  const found = useFound(text.trim());
+  const matches = found?.matches ?? null;
   useEffect(() => {
     const listen = (event: KeyboardEvent): void => {
       const isTyping = event.target instanceof Element && event.target.matches("input, textarea");
@@ -90,9 +131,7 @@ export function Search() {
     if (match === undefined) return;
     setText("");
     field.current?.blur();
-    if (match.kind === "client") go(listOf("clients", match.name));
-    else if (match.kind === "sequence") go(listOf("sequences", match.name));
-    else go(thing(match.kind, match.name));
+    go(match.to);
   };
   useEffect(() => {
     if (!isEntered || matches === null) return;
@@ -116,11 +155,11 @@ export function Search() {
         ref={field}
         type="text"
         role="combobox"
-        aria-label="Find a name or an owner"
+        aria-label="Find a name, a key or an owner"
         aria-expanded={isOpen}
         aria-controls="found"
         aria-activedescendant={isOpen && matches.length > 0 ? `found-${chosen}` : undefined}
-        placeholder="Find a name or an owner"
+        placeholder="Find a name, a key or an owner"
         autocomplete="off"
         spellcheck={false}
         maxLength={200}
@@ -136,18 +175,19 @@ export function Search() {
         onKeyDown={press}
       />
       <kbd>/</kbd>
-      {isOpen && <Matches matches={matches} chosen={chosen} open={open} />}
+      {isOpen && (
+        <Matches matches={matches} more={found?.more === true} chosen={chosen} open={open} />
+      )}
     </search>
   );
 }
 
-interface MatchesProps {
-  readonly matches: readonly Match[];
+interface MatchesProps extends Found {
   readonly chosen: number;
   readonly open: (match: Match) => void;
 }
 
-const Matches = ({ matches, chosen, open }: MatchesProps) => (
+const Matches = ({ matches, more, chosen, open }: MatchesProps) => (
   <div id="found" class="found" role="listbox" aria-label="Search results">
     {matches.length === 0 && <p class="soft">No matches.</p>}
     {matches.map((match, at) => (
@@ -164,10 +204,11 @@ const Matches = ({ matches, chosen, open }: MatchesProps) => (
           <span class="name">
             <UserText text={match.name} />
           </span>
-          {match.kind === "job" && <Description text={match.description} />}
+          <Description text={match.description} />
         </span>
         <span class="soft">{match.kind}</span>
       </div>
     ))}
+    {more && <p class="soft">There are more matches. Type more, or filter one of the lists.</p>}
   </div>
 );

@@ -1,11 +1,13 @@
 /** Selects the view for the current route. */
 import { type Place, urlOf } from "./route.js";
 import { ClientsView } from "./views/clients.js";
+import { ElectionView } from "./views/election.js";
 import { ElectionsView } from "./views/elections.js";
 import { GroupView } from "./views/groups.js";
 import { ItemView } from "./views/item.js";
 import { JobView } from "./views/job.js";
 import { JobsView } from "./views/jobs.js";
+import { KeyView } from "./views/key.js";
 import { KeysView } from "./views/keys.js";
 import { LockView } from "./views/lock.js";
 import { LocksView } from "./views/locks.js";
@@ -25,6 +27,10 @@ export function View({ place }: { readonly place: Place }) {
       return <Overview />;
     case "lock":
       return <LockView key={shown(place.name)} name={place.name} />;
+    case "election":
+      return <ElectionView key={urlOf(place)} name={place.name} />;
+    case "key":
+      return <KeyView key={urlOf(place)} name={place.name} />;
     case "queue":
       if (place.item !== undefined)
         return <ItemView key={urlOf(place)} name={place.name} id={place.item} />;

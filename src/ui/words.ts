@@ -43,7 +43,7 @@ const CONTROL = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f]/g;
 const escapeControl = (one: string): string => `\\x${hex(one.charCodeAt(0))}`;
 
 /** Escapes all control characters except tabs and line feeds, and removes nothing. */
-export const plainText = (text: string): string => shown(text).replace(CONTROL, escapeControl);
+export const plainText = (text: Text): string => shown(text).replace(CONTROL, escapeControl);
 
 /**
  * Converts a program's output to plain text. Colors are removed, and other control characters are

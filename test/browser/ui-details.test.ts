@@ -13,7 +13,7 @@ let browser: Chromium;
 let hf: Client;
 let page: Page;
 
-const { hit, press, shows, text, type } = userOf(() => page);
+const { follow, hit, press, shows, text, type } = userOf(() => page);
 
 const open = (query: string): Promise<void> =>
   page.go(`${node.url}/ui${query}`, `document.querySelector("main") !== null`);
@@ -113,14 +113,14 @@ test("a partition set is one row of the locks, and its keys are shown on request
   await click("td a");
   await shows(".owners", "Owns 0-119");
   await open("?list=keys");
-  await shows(".pager", "120 lock keys are hidden");
+  await shows("main", "120 lock keys are hidden");
   await press("show");
   await shows("table", "settingsdark");
   await click("main [type=checkbox]");
   await shows("table", "feeds/0/");
-  await press("Next");
+  await follow("Next");
   await shows("table", "settings");
-  await press("Back");
+  await follow("First");
   await shows("table", "feeds/0/");
   await type("main [type=search]", "sett");
   await shows("tbody tr", "settings");
@@ -142,8 +142,8 @@ test("the chain of waits follows locks, but not an election", async () => {
   expect(await page.evaluate(text(".chain"))).not.toContain("scheduler");
 });
 
-test("the search finds a key, whose view shows the leases and the order but no value", async () => {
-  const [name, value] = ["<b>line", "a secret"];
+test("the search finds a key, whose view shows its value, the leases and the order", async () => {
+  const [name, value] = ["<b>line", "<u>text"];
   const lease = await leaseOf("<i>web4");
   await hf.call("kv.put", { key: name, value, lease });
   await hf.call("kv.txn", { success: [{ append: { prefix: name, value, ttlMs: 600_000 } }] });
@@ -151,10 +151,10 @@ test("the search finds a key, whose view shows the leases and the order but no v
   await type(".find input", name);
   await shows("#found", `${name}key`);
   await hit("Enter");
-  await shows("main table", `${name}${lease} <i>web4`);
+  await shows(".facts", `${lease} of <i>web4`);
   await shows("main", "1 sequenced key");
   const shown = await page.evaluate<string>(text("main"));
   expect(shown).toMatch(/1 <b>line\/\d{20}\w+ \d+ min/);
   expect(shown).toContain("holdfast lock does not wait for this key.");
-  expect(shown).not.toContain(value);
+  expect(shown).toContain(value);
 });

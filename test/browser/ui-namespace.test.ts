@@ -79,7 +79,7 @@ test("the list of keys explains an empty name and the outside lock's key", async
   await root.call("kv.put", { key: `${NAMESPACE}/`, value: "nameless" });
   await open(`${node.url}${PATH}/ui?list=keys`);
   await shows("table", "empty name");
-  await shows(".pager", "2 lock keys are hidden");
+  await shows("main", "2 lock keys are hidden");
   await press("show");
   await shows("table", "nameless");
   await page.evaluate('document.querySelector(".flag input").click()');

@@ -1,48 +1,72 @@
 /** Lists the clients, and shows what each client holds and what it is waiting for. */
 
 import type { WireResultOf } from "holdfast-protocol";
+import { useState } from "preact/hooks";
 import { useRead } from "../live.js";
-import { isInNamespace } from "../namespace.js";
-import { Age, Empty, Named, Owner, Shown } from "../parts.js";
-import { ListHead, More } from "./list.js";
+import { HERE } from "../namespace.js";
+import { Age, Empty, Link, Named, Owner, Shown } from "../parts.js";
+import { type ListPlace, listOf } from "../route.js";
+import { emptyText, ListHead, NamePager } from "./list.js";
 
 type Tie = WireResultOf<"client.list">["clients"][number]["holds"][number];
-const MAX_TIES = 5;
-const NONE = isInNamespace
-  ? "No client holds or waits for anything in this namespace."
-  : "No client has a lease.";
+const FEW_TIES = 5;
+/** The node lists at most this many locks and items of a client. */
+const MAX_TIES = 100;
 
-const Ties = ({ ties }: { readonly ties: readonly Tie[] }) => (
-  <>
-    {ties.length === 0 && <span class="soft">–</span>}
-    {ties.slice(0, MAX_TIES).map(({ kind, name, sinceMs }) => (
-      <div key={`${kind} ${String(name)}`}>
-        <Named kind={kind} name={name} />
-        {sinceMs !== undefined && (
-          <span class="soft">
-            {" "}
-            <Age ms={sinceMs} />
-          </span>
-        )}
-      </div>
-    ))}
-    {ties.length > MAX_TIES && <span class="soft">and {ties.length - MAX_TIES} more</span>}
-  </>
+function Ties({ ties }: { readonly ties: readonly Tie[] }) {
+  const [showsAll, setShowsAll] = useState(false);
+  return (
+    <>
+      {ties.length === 0 && <span class="soft">–</span>}
+      {(showsAll ? ties : ties.slice(0, FEW_TIES)).map(({ kind, name, sinceMs }, at) => (
+        <div key={at}>
+          <Named kind={kind} name={name} />
+          {sinceMs !== undefined && (
+            <span class="soft">
+              {" "}
+              <Age ms={sinceMs} />
+            </span>
+          )}
+        </div>
+      ))}
+      {!showsAll && ties.length > FEW_TIES && (
+        <button type="button" class="quiet" onClick={() => setShowsAll(true)}>
+          Show {ties.length - FEW_TIES} more
+        </button>
+      )}
+    </>
+  );
+}
+
+const NoClients = () => (
+  <Empty>
+    No client holds or waits for a lock or an item{HERE}. Other leases are shown with their{" "}
+    <Link to={listOf("keys")} class="underlined">
+      keys
+    </Link>
+    .
+  </Empty>
 );
 
-export function ClientsView({ search }: { readonly search: string }) {
-  const wanted = search === "" ? {} : { search };
+export function ClientsView(at: ListPlace) {
+  const { search, after } = at;
+  const wanted = { ...(search === "" ? {} : { search }), ...(after ? { after } : {}) };
   const reading = useRead("client.list", { limit: 100, ...wanted });
   return (
     <>
       <ListHead view="clients" title="Clients" search={search} filter="Filter by owner" />
       <div class="card">
         <Shown of={reading}>
-          {({ clients, more }) =>
-            clients.length === 0 ? (
-              <Empty>{search === "" ? NONE : "No matching clients."}</Empty>
-            ) : (
-              <>
+          {({ clients, more, next }) => (
+            <>
+              {clients.length === 0 &&
+                !more &&
+                (search === "" && !after ? (
+                  <NoClients />
+                ) : (
+                  <Empty>{emptyText(at, "clients")}</Empty>
+                ))}
+              {clients.length > 0 && (
                 <table>
                   <thead>
                     <tr>
@@ -60,6 +84,12 @@ export function ClientsView({ search }: { readonly search: string }) {
                           <div class="soft">
                             <code>{lease}</code>
                           </div>
+                          {holds.length + waits.length >= MAX_TIES && (
+                            <div class="soft">
+                              Only the first {MAX_TIES} entries are listed.{" "}
+                              <code>holdfast lease show {lease}</code> lists the lease's keys.
+                            </div>
+                          )}
                         </td>
                         <td data-label="Holds">
                           <Ties ties={holds} />
@@ -77,10 +107,10 @@ export function ClientsView({ search }: { readonly search: string }) {
                     ))}
                   </tbody>
                 </table>
-                <More more={more} />
-              </>
-            )
-          }
+              )}
+              <NamePager at={at} next={next} />
+            </>
+          )}
         </Shown>
       </div>
     </>

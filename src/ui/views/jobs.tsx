@@ -2,10 +2,10 @@
 
 import { isManual, type Job, jobTime, runTimes, scheduleText, zoned } from "../job-times.js";
 import { useRead } from "../live.js";
-import { HERE } from "../namespace.js";
 import { Description, Empty, Named, Shown } from "../parts.js";
+import type { ListPlace } from "../route.js";
 import { countText, numberText, shown } from "../words.js";
-import { ListHead, More } from "./list.js";
+import { emptyText, ListHead, NamePager, rangeOf } from "./list.js";
 import { COLORS } from "./run-states.js";
 
 /** Shows one marker per record, newest on the right, with a label for screen readers. */
@@ -107,28 +107,20 @@ export const JobTable = ({ jobs }: { readonly jobs: readonly Job[] }) => (
   </table>
 );
 
-export function JobsView({ search }: { readonly search: string }) {
-  const reading = useRead("job.list", {
-    limit: 200,
-    runs: 12,
-    onlyVisible: true,
-    ...(search === "" ? {} : { prefix: search }),
-  });
+export function JobsView(at: ListPlace) {
+  const reading = useRead("job.list", { limit: 200, runs: 12, onlyVisible: true, ...rangeOf(at) });
   return (
     <>
-      <ListHead view="jobs" title="Jobs" search={search} filter="Filter by prefix" />
+      <ListHead view="jobs" title="Jobs" search={at.search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
-          {({ jobs, more }) =>
-            jobs.length === 0 ? (
-              <Empty>{search === "" ? `There are no jobs${HERE}.` : "No matching jobs."}</Empty>
-            ) : (
-              <>
-                <JobTable jobs={jobs} />
-                <More more={more} />
-              </>
-            )
-          }
+          {({ jobs, more, next }) => (
+            <>
+              {jobs.length > 0 && <JobTable jobs={jobs} />}
+              {jobs.length === 0 && !more && <Empty>{emptyText(at, "jobs")}</Empty>}
+              <NamePager at={at} next={more ? (next ?? jobs.at(-1)?.job) : undefined} />
+            </>
+          )}
         </Shown>
       </div>
     </>

@@ -1,8 +1,9 @@
 /** Components that all lists share: a header with a filter, and pagination. */
 
+import { HERE } from "../namespace.js";
 import { Link, UserText } from "../parts.js";
-import { go, type List, listOf } from "../route.js";
-import { numberText } from "../words.js";
+import { go, type List, type ListPlace, listOf, place } from "../route.js";
+import { numberText, type Text } from "../words.js";
 
 interface HeadProps {
   readonly view: List;
@@ -26,7 +27,9 @@ export const ListHead = ({ view, title, hint, search, filter = "Filter by name" 
         placeholder={filter}
         value={search}
         maxLength={200}
-        onInput={event => go(listOf(view, event.currentTarget.value), true)}
+        onInput={event =>
+          go({ ...place.value, ...listOf(view, event.currentTarget.value), after: "" }, true)
+        }
       />
     )}
   </div>
@@ -58,32 +61,42 @@ export const Pager = ({ view, search, skip, size, shown, more, total }: PagerPro
   );
 
 interface NamePagerProps {
-  readonly view: List;
-  readonly search: string;
-  readonly after: string;
+  readonly at: ListPlace;
   /** The last name on this page, if there is another page. */
-  readonly next: string | undefined;
+  readonly next: Text | undefined;
 }
 
 /** Pagination for a list that the node can only continue after a name. */
-export const NamePager = ({ view, search, after, next }: NamePagerProps) =>
-  after === "" && next === undefined ? null : (
+export const NamePager = ({ at, next }: NamePagerProps) =>
+  !at.after && next === undefined ? null : (
     <div class="row pager">
       <span class="soft">
-        {after === "" ? (
-          "First page"
-        ) : (
+        {at.after ? (
           <>
-            After <UserText text={after} />
+            After <UserText text={at.after} />
           </>
+        ) : (
+          "First page"
         )}
       </span>
       <span class="buttons">
-        {after !== "" && <Link to={listOf(view, search)}>First</Link>}
-        {next !== undefined && <Link to={{ view, search, skip: 0, after: next }}>Next</Link>}
+        {at.after && <Link to={{ ...at, after: "" }}>First</Link>}
+        {next !== undefined && <Link to={{ ...at, after: next }}>Next</Link>}
       </span>
     </div>
   );
+
+/** Returns the parameters that select a page of a list that is filtered by prefix. */
+export const rangeOf = ({ search, after }: ListPlace) => ({
+  ...(search === "" ? {} : { prefix: search }),
+  ...(after ? { after } : {}),
+});
+
+/** Returns the text for a page without entries. */
+export const emptyText = ({ search, after }: ListPlace, noun: string): string => {
+  if (after) return `No more ${noun}.`;
+  return search === "" ? `There are no ${noun}${HERE}.` : `No matching ${noun}.`;
+};
 
 /** Shows a note if a list without pagination has been truncated. */
 export const More = ({ more }: { readonly more: boolean }) =>

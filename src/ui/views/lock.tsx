@@ -1,6 +1,8 @@
 /** The lock view: holders and their keep-alives, waiters, previous holders and blocking locks. */
 import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
-import { may } from "../access.js";
+import type { ComponentChildren } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { may, mayRead } from "../access.js";
 import { type Action, proposed } from "../actions/action.js";
 import {
   askToYield,
@@ -10,8 +12,20 @@ import {
   mayBreak,
 } from "../actions/lock-actions.js";
 import { useRead } from "../live.js";
-import { Age, Card, Command, Empty, Owner, Rest, Shown, UserText, useElapsedMs } from "../parts.js";
-import { commandText, countText, durationText, type Text } from "../words.js";
+import {
+  Age,
+  Card,
+  Command,
+  Empty,
+  Link,
+  Owner,
+  Rest,
+  Shown,
+  UserText,
+  useElapsedMs,
+} from "../parts.js";
+import { go, type Place } from "../route.js";
+import { commandText, countText, durationText, numberText, type Text } from "../words.js";
 import { LockActivity } from "./activity.js";
 import { Blocking } from "./blocking.js";
 import { isSilent } from "./locks.js";
@@ -22,7 +36,7 @@ import { DeclareButton, Explained, Title } from "./title.js";
 type Lock = WireResultOf<"lock.inspect">;
 type Request = WireForm<Holder>;
 
-const MAX_SHOWN = 100;
+export const PAGE = 100;
 
 const Offer = ({ action, isDangerous }: { readonly action: Action; isDangerous?: boolean }) => (
   <button
@@ -57,30 +71,50 @@ function Ring({ holder: { ttlMs, remainingMs } }: { readonly holder: Request }) 
   );
 }
 
+/** The cluster's leader reports `remainingMs`, but a new leader knows no earlier keep-alives. */
 const Sign = ({ of }: { readonly of: Request }) =>
   of.aliveMs === undefined ? (
-    <>no keep-alive yet</>
+    of.remainingMs === undefined ? (
+      "last keep-alive unknown"
+    ) : (
+      "no keep-alive since the cluster's leader changed"
+    )
   ) : (
     <span class={isSilent(of) ? "warn" : ""}>
       last keep-alive <Age ms={of.aliveMs} /> ago
     </span>
   );
 
+/** A candidate has a value, and so may a key that a put or an append turned into a request. */
+const ValueLink = ({ of, isElection }: { readonly of: Request; readonly isElection: boolean }) =>
+  (isElection || of.cannotBeNotified === true) &&
+  of.shutForMs === undefined &&
+  mayRead(of.key) && (
+    <>
+      {" "}
+      <Link to={{ view: "key", name: of.key }} class="soft underlined">
+        value
+      </Link>
+    </>
+  );
+
 interface HolderProps {
   readonly name: Text;
   readonly holder: Request;
   readonly next: Request | undefined;
+  readonly isElection: boolean;
 }
 
-const HolderRow = ({ name, holder, next }: HolderProps) => (
+const HolderRow = ({ name, holder, next, isElection }: HolderProps) => (
   <div class="holder">
     <Ring holder={holder} />
     <div class="grow">
       <strong>
         <Owner owner={holder.owner} />
       </strong>
+      <ValueLink of={holder} isElection={false} />
       <div class="soft">
-        held for <Age ms={holder.sinceMs} />, <Sign of={holder} />
+        {isElection ? "leading" : "held"} for <Age ms={holder.sinceMs} />, <Sign of={holder} />
         {holder.remainingMs !== undefined && (
           <>
             , lease expires in <Rest ms={holder.remainingMs} />
@@ -134,75 +168,167 @@ const HolderRow = ({ name, holder, next }: HolderProps) => (
   </div>
 );
 
-const Waiting = ({ waiters, waiterCount }: Lock) => (
-  <Card title={`Queue: ${countText(waiterCount, "request waiting", "requests waiting")}`}>
-    {waiters.length > 0 && (
-      <table>
-        <thead>
-          <tr>
-            <th>Client</th>
-            <th>Keep-alive</th>
-            <th class="n">Wait time</th>
-          </tr>
-        </thead>
-        <tbody>
-          {waiters.map((one, at) => (
-            <tr key={String(one.key)}>
-              <td data-label="">
-                <span class="soft place">{at + 1}</span> <Owner owner={one.owner} />
-              </td>
-              <td data-label="Keep-alive" class="soft">
-                <Sign of={one} />
-              </td>
-              <td class="n" data-label="Wait time">
-                <Age ms={one.sinceMs} />
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    )}
-  </Card>
-);
+interface PagesProps {
+  readonly lock: Lock;
+  readonly list: "holders" | "waiters";
+  readonly children: (requests: readonly Request[], skip: number) => ComponentChildren;
+}
 
-const LockBody = ({ lock }: { readonly lock: Lock }) => {
-  const { name, holders, holderCount, waiters, rule } = lock;
+/** The first page comes from `lock`, so that it agrees with the rest of the view. */
+function Pages({ lock, list, children }: PagesProps) {
+  const [wanted, setSkip] = useState(0);
+  const total = list === "holders" ? lock.holderCount : lock.waiterCount;
+  const skip = wanted < total ? wanted : 0;
+  const page = useRead("lock.inspect", { name: lock.name, limit: PAGE, ...(skip > 0 && { skip }) });
+  if (skip === 0 && total <= lock[list].length) return <>{children(lock[list], 0)}</>;
+  return (
+    <Shown of={page}>
+      {({ [list]: requests }) => (
+        <>
+          {children(requests, skip)}
+          <div class="row pager">
+            <span class="soft">
+              {numberText(skip + 1)} to {numberText(skip + requests.length)} of {numberText(total)}
+            </span>
+            <span class="buttons">
+              {skip > 0 && (
+                <button type="button" onClick={() => setSkip(Math.max(0, skip - PAGE))}>
+                  Back
+                </button>
+              )}
+              {skip + requests.length < total && (
+                <button type="button" onClick={() => setSkip(skip + requests.length)}>
+                  Next
+                </button>
+              )}
+            </span>
+          </div>
+        </>
+      )}
+    </Shown>
+  );
+}
+
+interface CardProps {
+  readonly lock: Lock;
+  readonly isElection?: boolean;
+}
+
+export function Waiters({ lock, isElection = false }: CardProps) {
+  const { waiterCount } = lock;
+  const title = isElection
+    ? countText(waiterCount, "candidate waiting", "candidates waiting")
+    : `Queue: ${countText(waiterCount, "request waiting", "requests waiting")}`;
+  return (
+    <Card title={title}>
+      {waiterCount > 0 && (
+        <Pages lock={lock} list="waiters">
+          {(waiters, skip) => (
+            <table>
+              <thead>
+                <tr>
+                  <th>{isElection ? "Candidate" : "Client"}</th>
+                  <th>Keep-alive</th>
+                  <th class="n">Wait time</th>
+                </tr>
+              </thead>
+              <tbody>
+                {waiters.map((one, at) => (
+                  <tr key={String(one.key)}>
+                    <td data-label="">
+                      <span class="soft place">{skip + at + 1}</span> <Owner owner={one.owner} />
+                      <ValueLink of={one} isElection={isElection} />
+                    </td>
+                    <td data-label="" class="soft">
+                      <Sign of={one} />
+                    </td>
+                    <td class="n" data-label="Wait time">
+                      <Age ms={one.sinceMs} />
+                    </td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )}
+        </Pages>
+      )}
+    </Card>
+  );
+}
+
+export function Holders({ lock, isElection = false }: CardProps) {
+  const { name, holderCount, waiters, rule } = lock;
   const kind = rule.kind === "semaphore" ? ` (${holderCount} of ${rule.permits ?? "?"})` : "";
+  const single = isElection ? "Leader" : "Holder";
+  return (
+    <Card
+      title={holderCount > 1 || kind !== "" ? `Holders${kind}` : single}
+      aside={
+        may(["configure"], name) && (
+          <button
+            type="button"
+            class="quiet"
+            onClick={() => {
+              proposed.value = configureLock(name, rule);
+            }}
+          >
+            Settings…
+          </button>
+        )
+      }
+    >
+      {holderCount === 0 && (
+        <Empty>{isElection ? "The election has no leader." : "The lock is not held."}</Empty>
+      )}
+      <Pages lock={lock} list="holders">
+        {holders =>
+          holders.map(holder => (
+            <HolderRow
+              key={String(holder.key)}
+              name={name}
+              holder={holder}
+              isElection={isElection}
+              next={waiters[0]}
+            />
+          ))
+        }
+      </Pages>
+    </Card>
+  );
+}
+
+function LockBody({ lock }: { readonly lock: Lock }) {
   const keys = <RelatedKeys {...lock.relatedKeys} />;
   return (
     <>
-      {holderCount === 0 && keys}
-      <Card
-        title={holderCount > 1 || kind !== "" ? `Holders${kind}` : "Holder"}
-        aside={
-          may(["configure"], name) && (
-            <button
-              type="button"
-              class="quiet"
-              onClick={() => {
-                proposed.value = configureLock(name, rule);
-              }}
-            >
-              Settings…
-            </button>
-          )
-        }
-      >
-        {holders.length === 0 && <Empty>The lock is not held.</Empty>}
-        {holders.map(holder => (
-          <HolderRow key={String(holder.key)} name={name} holder={holder} next={waiters[0]} />
-        ))}
-      </Card>
-      <Waiting {...lock} />
-      {holderCount > 0 && keys}
-      <LockActivity name={name} />
+      {lock.holderCount === 0 && keys}
+      <Holders lock={lock} />
+      <Waiters lock={lock} />
+      {lock.holderCount > 0 && keys}
+      <LockActivity name={lock.name} />
       <PastHolders lock={lock} />
     </>
   );
-};
+}
+
+/** Users and links cannot always know that a name belongs to an election or only to keys. */
+function properPlace({ name, uses, relatedKeys }: WireResultOf<"diagnosis.explain">): Place | null {
+  if (uses.some(({ kind }) => kind === "election")) return { view: "election", name };
+  const key = relatedKeys?.exact?.key ?? relatedKeys?.sequenced?.name;
+  const isLock = uses.some(({ kind }) => kind === "lock");
+  return key === undefined || isLock ? null : { view: "key", name: key };
+}
 
 export function LockView({ name }: { readonly name: Text }) {
-  const lock = useRead("lock.inspect", { name, limit: MAX_SHOWN });
+  const lock = useRead("lock.inspect", { name, limit: PAGE });
+  const { result, atMs } = useRead("diagnosis.explain", { name });
+  // A result that was kept from an earlier visit may be out of date.
+  const [openedMs] = useState(() => performance.now());
+  const proper = result !== null && atMs >= openedMs ? properPlace(result) : null;
+  useEffect(() => {
+    if (proper !== null) go(proper, true);
+  });
+  if (proper !== null) return null;
   return (
     <>
       <Title kind="Lock" list="locks" name={name}>

@@ -61,9 +61,9 @@ const SetRow = ({ set: { name, lockCount, awaitedCount }, waitingMs }: SetProps)
   </tr>
 );
 
-/** Reads the locks by longest wait, with one entry for each partition set. */
+/** Reads the locks by longest wait, with one entry for each partition set and no elections. */
 export const useLocks = (params: WireParamsOf<"lock.list">): Reading<"lock.list"> =>
-  useRead("lock.list", { ...params, orderBy: "wait", foldSets: true });
+  useRead("lock.list", { ...params, orderBy: "wait", foldSets: true, omitElections: true });
 
 export const LockTable = ({ locks }: { readonly locks: Locks["locks"] }) => (
   <table>
@@ -93,7 +93,12 @@ export function LocksView({ search, skip }: { readonly search: string; readonly 
   const reading = useLocks({ limit: PAGE, skip, ...wanted });
   return (
     <>
-      <ListHead view="locks" title="Locks" search={search} hint="Sorted by longest wait" />
+      <ListHead
+        view="locks"
+        title="Locks"
+        search={search}
+        hint="Sorted by longest wait, without elections"
+      />
       <div class="card">
         <Shown of={reading}>
           {({ locks, more, total }) =>

@@ -1,13 +1,17 @@
 /** The overview: problems that need attention, followed by the first entries of each list. */
 
 import type { ComponentChildren } from "preact";
+import { isAccessKnown } from "../access.js";
+import { type KeySample, sampleKeys } from "../key-reads.js";
 import { useRead } from "../live.js";
 import { HERE } from "../namespace.js";
 import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
+import { useRepeated } from "../slow-read.js";
 import { shown } from "../words.js";
 import { ElectionTable } from "./elections.js";
 import { JobTable } from "./jobs.js";
+import { KeyTable } from "./keys.js";
 import { LockTable, useLocks } from "./locks.js";
 import { PastProblems, Problems } from "./problems.js";
 import { QueueTable, useQueues } from "./queues.js";
@@ -20,10 +24,11 @@ interface PartProps {
   readonly view: List;
   readonly title: string;
   readonly isEmpty: boolean;
+  readonly more: boolean;
   readonly children: ComponentChildren;
 }
 
-const Part = ({ view, title, isEmpty, children }: PartProps) =>
+const Part = ({ view, title, isEmpty, more, children }: PartProps) =>
   isEmpty ? null : (
     <Card
       title={title}
@@ -34,6 +39,7 @@ const Part = ({ view, title, isEmpty, children }: PartProps) =>
       }
     >
       {children}
+      {more && <p class="soft">Only the first entries are shown.</p>}
     </Card>
   );
 
@@ -44,20 +50,33 @@ const First = () => (
   </Card>
 );
 
+/** Returns null until the permissions are known, because a denied read would be audited. */
+function useKeySamples(): readonly KeySample[] | null {
+  const isKnown = isAccessKnown();
+  return useRepeated(isKnown, async signal => (isKnown ? sampleKeys("", signal) : null)).result;
+}
+
 export function Overview() {
-  const locks = useLocks({ limit: FEW });
+  // Each of the sets below takes one entry, which is left out.
+  const locks = useLocks({ limit: 2 * FEW });
   const queues = useQueues({ limit: FEW });
   const jobs = useRead("job.list", { limit: FEW, runs: 12, onlyVisible: true });
   const elections = useRead("election.list", { limit: FEW });
-  const sets = useRead("partition.list", { limit: FEW, onlyVisible: true }).result?.sets ?? [];
-  // Elections and partitions are also locks, and should appear only once.
-  const elected = new Set(elections.result?.elections.map(({ name }) => JSON.stringify(name)));
+  const setPage = useRead("partition.list", { limit: FEW, onlyVisible: true }).result;
+  const sets = setPage?.sets ?? [];
+  const samples = useKeySamples();
+  // Permissions can overlap.
+  const keys = [
+    ...new Map(
+      samples?.flatMap(({ records }) => records.map(one => [String(one.key), one])),
+    ).values(),
+  ];
+  // Partitions are also locks, and should appear only once.
   const plainLocks = (locks.result?.locks ?? []).filter(
-    ({ name }) =>
-      !elected.has(JSON.stringify(name)) &&
-      !sets.some(set => set.name === PARTITION.exec(shown(name))?.[1]),
+    ({ name }) => !sets.some(set => set.name === PARTITION.exec(shown(name))?.[1]),
   );
   const isEmpty =
+    samples?.every(({ records }) => records.length === 0) === true &&
     sets.length === 0 &&
     locks.result?.locks.length === 0 &&
     queues.result?.queues.length === 0 &&
@@ -70,36 +89,54 @@ export function Overview() {
       <PastProblems />
       {isEmpty && <First />}
       <Shown of={locks}>
-        {() => (
-          <Part view="locks" title="Locks" isEmpty={plainLocks.length === 0}>
-            <LockTable locks={plainLocks} />
+        {({ more }) => (
+          <Part
+            view="locks"
+            title="Locks"
+            isEmpty={plainLocks.length === 0}
+            more={more || plainLocks.length > FEW}
+          >
+            <LockTable locks={plainLocks.slice(0, FEW)} />
           </Part>
         )}
       </Shown>
       <Shown of={queues}>
-        {({ queues: found }) => (
-          <Part view="queues" title="Queues" isEmpty={found.length === 0}>
+        {({ queues: found, more }) => (
+          <Part view="queues" title="Queues" more={more} isEmpty={found.length === 0}>
             <QueueTable queues={found} />
           </Part>
         )}
       </Shown>
       <Shown of={jobs}>
-        {({ jobs: found }) => (
-          <Part view="jobs" title="Jobs" isEmpty={found.length === 0}>
+        {({ jobs: found, more }) => (
+          <Part view="jobs" title="Jobs" more={more} isEmpty={found.length === 0}>
             <JobTable jobs={found} />
           </Part>
         )}
       </Shown>
-      <Part view="sets" title="Partitions" isEmpty={sets.length === 0}>
+      <Part
+        view="sets"
+        title="Partitions"
+        more={setPage?.more === true}
+        isEmpty={sets.length === 0}
+      >
         <SetTable sets={sets} />
       </Part>
       <Shown of={elections}>
-        {({ elections: found }) => (
-          <Part view="elections" title="Elections" isEmpty={found.length === 0}>
+        {({ elections: found, more }) => (
+          <Part view="elections" title="Elections" more={more} isEmpty={found.length === 0}>
             <ElectionTable elections={found} />
           </Part>
         )}
       </Shown>
+      <Part
+        view="keys"
+        title="Keys"
+        isEmpty={keys.length === 0}
+        more={keys.length > FEW || samples?.some(({ more }) => more) === true}
+      >
+        <KeyTable records={keys.slice(0, FEW)} />
+      </Part>
     </>
   );
 }

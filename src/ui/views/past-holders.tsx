@@ -1,17 +1,19 @@
 /** A timeline of the lock's previous holders, showing how each grant ended. */
 import { formatDuration, type WireResultOf } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import { Age, Card, Owner, useElapsedMs } from "../parts.js";
-import { durationText, shown } from "../words.js";
+import { countText, durationText, shown } from "../words.js";
+import { ShowMore } from "./list.js";
 
 type Lock = WireResultOf<"lock.inspect">;
 type Past = Lock["recent"][number];
 
-const MAX_SHOWN = 8;
+const FEW = 8;
 /** The minimum width of a bar, so that short grants remain visible. */
 const MIN_PERCENT = 0.8;
 
-export const ENDS: Readonly<Record<Past["reason"], readonly [text: string, color: string]>> = {
+const ENDS: Readonly<Record<Past["reason"], readonly [text: string, color: string]>> = {
   released: ["released the lock", "ok"],
   expired: ["lost the lock when its lease expired", "bad"],
   revoked: ["had its lease revoked", "ok"],
@@ -30,7 +32,13 @@ interface Tenure {
   readonly row: ComponentChildren;
 }
 
-function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
+interface Props {
+  readonly lock: Lock;
+  readonly isElection?: boolean;
+}
+
+function tenuresOf({ lock: { holders, recent }, isElection }: Props, elapsedMs: number): Tenure[] {
+  const worded = (text: string): string => (isElection ? text.replace("lock", "leadership") : text);
   const now = holders.slice(0, 1).map(({ key, owner, sinceMs }) => ({
     key: String(key),
     fromMs: sinceMs + elapsedMs,
@@ -38,13 +46,12 @@ function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
     color: "accent",
     row: (
       <>
-        <Owner owner={owner} /> <span class="soft">holds the lock</span>
+        <Owner owner={owner} /> <span class="soft">{worded("holds the lock")}</span>
       </>
     ),
   }));
-  const past = recent
-    .slice(0, MAX_SHOWN)
-    .map(({ key, owner, reason, pendingBreak, error, heldMs, sinceMs, ...said }) => {
+  const past = recent.map(
+    ({ key, owner, reason, pendingBreak, error, heldMs, sinceMs, ...said }) => {
       const [ended, usual] = ENDS[reason];
       const [text, color] = pendingBreak
         ? [`${ended} before a break`, "warn"]
@@ -63,7 +70,7 @@ function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
           <>
             <Owner owner={owner} />{" "}
             <span class={color === "ok" ? "soft" : color}>
-              {text}
+              {worded(text)}
               <bdi>{who + because}</bdi>
             </span>{" "}
             <span class="soft">
@@ -72,12 +79,13 @@ function tenuresOf({ holders, recent }: Lock, elapsedMs: number): Tenure[] {
           </>
         ),
       };
-    });
+    },
+  );
   return [...now, ...past];
 }
 
-const Tenures = ({ lock }: { readonly lock: Lock }) => {
-  const tenures = tenuresOf(lock, useElapsedMs());
+const Tenures = (props: Props) => {
+  const tenures = tenuresOf(props, useElapsedMs());
   const spanMs = Math.max(1, ...tenures.map(({ fromMs }) => fromMs));
   const percent = (ms: number): number => (ms / spanMs) * 100;
   return (
@@ -106,9 +114,20 @@ const Tenures = ({ lock }: { readonly lock: Lock }) => {
   );
 };
 
-export const PastHolders = ({ lock }: { readonly lock: Lock }) =>
-  lock.recent.length === 0 ? null : (
-    <Card title="Previous holders">
-      <Tenures lock={lock} />
+export function PastHolders({ lock, isElection = false }: Props) {
+  const [showsAll, setShowsAll] = useState(false);
+  if (lock.recent.length === 0) return null;
+  const recent = showsAll ? lock.recent : lock.recent.slice(0, FEW);
+  return (
+    <Card title={isElection ? "Previous leaders" : "Previous holders"}>
+      <Tenures lock={{ ...lock, recent }} isElection={isElection} />
+      {recent.length < lock.recent.length && (
+        <ShowMore
+          shown={FEW}
+          total={countText(lock.recent.length, "remembered grant")}
+          onMore={() => setShowsAll(true)}
+        />
+      )}
     </Card>
   );
+}

@@ -2,6 +2,7 @@
 
 import type { WireResultOf } from "holdfast-protocol";
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import type { Finding } from "../actions/diagnosis-actions.js";
 import { jobTime, withJobTimes } from "../job-times.js";
 import { useRead } from "../live.js";
@@ -9,10 +10,13 @@ import { HERE } from "../namespace.js";
 import { Age, Card, Shown, UserText } from "../parts.js";
 import { countText, shown, timeText } from "../words.js";
 import { Explanation, FindingBody, KINDS, keyOf, SEVERITIES, Subject } from "./findings.js";
+import { ShowMore } from "./list.js";
 
 type PastFinding = WireResultOf<"diagnosis.history">["findings"][number];
 
-const MAX_PAST = 20;
+const FEW_PAST = 20;
+/** The node's limit for both lists. */
+const MANY = 1_000;
 /** The end of a job name that was derived from a crontab line. The job's description says more. */
 const DERIVED = /-[0-9a-f]{8}(?:-\d+)?$/;
 const NOTE_PREFIX = /^Note: (?:(?:the command|CMD)'s exit code was \d+: )?/;
@@ -103,30 +107,40 @@ export const CurrentLine = ({
   </Line>
 );
 
-export const Problems = () => (
-  <Shown of={useRead("diagnosis.list", {})}>
-    {({ findings, total, isPartial, cluster }) =>
-      total === 0 ? (
-        <p class="lead">
-          <span class={cluster.hasLeader ? "dot ok" : "dot bad"} />{" "}
-          {cluster.hasLeader ? `Nothing needs attention${HERE}.` : "This node knows no leader."}
-        </p>
-      ) : (
-        <Card title="Needs attention">
-          <Counts findings={findings} total={total} />
-          <ul>
-            {findings.map(one => (
-              <CurrentLine key={keyOf(one)} finding={one} />
-            ))}
-          </ul>
-          {isPartial === true && (
-            <p class="soft">Not everything was checked, so there may be more problems.</p>
-          )}
-        </Card>
-      )
-    }
-  </Shown>
-);
+export function Problems() {
+  const [showsMany, setShowsMany] = useState(false);
+  return (
+    <Shown of={useRead("diagnosis.list", showsMany ? { limit: MANY } : {})}>
+      {({ findings, total, isPartial, cluster }) =>
+        total === 0 ? (
+          <p class="lead">
+            <span class={cluster.hasLeader ? "dot ok" : "dot bad"} />{" "}
+            {cluster.hasLeader ? `Nothing needs attention${HERE}.` : "This node knows no leader."}
+          </p>
+        ) : (
+          <Card title="Needs attention">
+            <Counts findings={findings} total={total} />
+            <ul>
+              {findings.map(one => (
+                <CurrentLine key={keyOf(one)} finding={one} />
+              ))}
+            </ul>
+            {total > findings.length && (
+              <ShowMore
+                shown={findings.length}
+                total={countText(total, "problem")}
+                onMore={showsMany ? null : () => setShowsMany(true)}
+              />
+            )}
+            {isPartial === true && (
+              <p class="soft">Not everything was checked, so there may be more problems.</p>
+            )}
+          </Card>
+        )
+      }
+    </Shown>
+  );
+}
 
 function PastLine({ finding }: { readonly finding: PastFinding }) {
   const { name, tz, cause, summary = cause, startedWallMs, endedWallMs, wasMuted } = finding;
@@ -151,24 +165,31 @@ function PastLine({ finding }: { readonly finding: PastFinding }) {
   );
 }
 
-export const PastProblems = () => (
-  <Shown of={useRead("diagnosis.history", { limit: MAX_PAST })}>
-    {({ findings, total }) =>
-      total > 0 && (
-        <Card title="Resolved in the last day">
-          <ul>
-            {findings.map(one => (
-              <PastLine
-                key={`${one.code} ${one.kind} ${String(one.name)} ${one.startedWallMs}`}
-                finding={one}
+export function PastProblems() {
+  const [limit, setLimit] = useState(FEW_PAST);
+  return (
+    <Shown of={useRead("diagnosis.history", { limit })}>
+      {({ findings, total }) =>
+        total > 0 && (
+          <Card title="Resolved in the last day">
+            <ul>
+              {findings.map(one => (
+                <PastLine
+                  key={`${one.code} ${one.kind} ${String(one.name)} ${one.startedWallMs}`}
+                  finding={one}
+                />
+              ))}
+            </ul>
+            {total > findings.length && (
+              <ShowMore
+                shown={findings.length}
+                total={countText(total, "finding")}
+                onMore={limit === MANY ? null : () => setLimit(MANY)}
               />
-            ))}
-          </ul>
-          {total > findings.length && (
-            <p class="soft">And {countText(total - findings.length, "earlier finding")}.</p>
-          )}
-        </Card>
-      )
-    }
-  </Shown>
-);
+            )}
+          </Card>
+        )
+      }
+    </Shown>
+  );
+}

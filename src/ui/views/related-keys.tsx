@@ -1,7 +1,11 @@
-/** The key, or the directory of sequenced keys, that has the name of a lock. */
+/**
+ * The key, or the directory of sequenced keys, that has the name of a lock. The node reports only
+ * keys that the user may read, so each key links to its value.
+ */
 import type { WireResultOf } from "holdfast-protocol";
-import { Card, Named, Rest, UserText } from "../parts.js";
-import { countText } from "../words.js";
+import { Card, Link, Named, Rest, UserText } from "../parts.js";
+import { listOf } from "../route.js";
+import { asText, countText } from "../words.js";
 
 type Related = NonNullable<WireResultOf<"lock.inspect">["relatedKeys"]>;
 type Row = NonNullable<Related["exact"]> & { readonly position?: number };
@@ -18,8 +22,8 @@ const KeyTable = ({ rows }: { readonly rows: readonly Row[] }) => (
     <tbody>
       {rows.map(({ key, position, lease, owner, remainingMs }) => (
         <tr key={String(key)}>
-          <td data-label="" class="name">
-            {position && <span class="soft place">{position}</span>} <UserText text={key} />
+          <td data-label="">
+            {position && <span class="soft place">{position}</span>} <Named kind="key" name={key} />
           </td>
           <td data-label="Lease">
             {lease ?? "none"} {owner && <UserText text={owner} />}
@@ -33,10 +37,27 @@ const KeyTable = ({ rows }: { readonly rows: readonly Row[] }) => (
   </table>
 );
 
+export function SequencedKeys({ name, first, count, more }: NonNullable<Related["sequenced"]>) {
+  return (
+    <Card title={`In use: ${more ? "at least " : ""}${countText(count, "sequenced key")} in line`}>
+      <KeyTable rows={first} />
+      {(more || count > first.length) && (
+        <div class="row pager">
+          <span class="soft">The first {first.length} are shown.</span>
+          <Link to={listOf("keys", `${asText(name)}/`)}>All keys</Link>
+        </div>
+      )}
+      <p class="soft">
+        <code>holdfast lock</code> does not wait for these keys.
+      </p>
+    </Card>
+  );
+}
+
 export const RelatedKeys = ({ exact, sequenced }: Related) => (
   <>
     {exact && (
-      <Card title="Key">
+      <Card title="A key has the same name">
         <KeyTable rows={[exact]} />
         {exact.requestFor ? (
           <p class="soft">
@@ -49,15 +70,6 @@ export const RelatedKeys = ({ exact, sequenced }: Related) => (
         )}
       </Card>
     )}
-    {sequenced && (
-      <Card
-        title={`${sequenced.more ? "At least " : ""}${countText(sequenced.count, "sequenced key")}`}
-      >
-        <KeyTable rows={sequenced.first} />
-        <p class="soft">
-          <code>holdfast lock</code> does not wait for these keys.
-        </p>
-      </Card>
-    )}
+    {sequenced && <SequencedKeys {...sequenced} />}
   </>
 );

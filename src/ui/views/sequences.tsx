@@ -4,11 +4,11 @@ import type { WireResultOf } from "holdfast-protocol";
 import { isAccessKnown } from "../access.js";
 import { hasLeader, hf } from "../connection.js";
 import { useRead } from "../live.js";
-import { HERE } from "../namespace.js";
 import { Command, Empty, Shown, UserText } from "../parts.js";
+import type { ListPlace } from "../route.js";
 import { useRepeated } from "../slow-read.js";
 import { asText, commandText, numberText } from "../words.js";
-import { ListHead, NamePager } from "./list.js";
+import { emptyText, ListHead, NamePager } from "./list.js";
 
 type SequenceRow = WireResultOf<"sequence.list">["sequences"][number];
 
@@ -68,13 +68,8 @@ function SequenceTable({ rows }: { readonly rows: readonly SequenceRow[] }) {
   );
 }
 
-interface Props {
-  readonly search: string;
-  readonly after?: string;
-}
-
-function SequenceList({ search, after = "" }: Props) {
-  const range = { prefix: search, after, limit: PAGE_SIZE };
+function SequenceList(at: ListPlace) {
+  const range = { prefix: at.search, after: asText(at.after ?? ""), limit: PAGE_SIZE };
   return (
     <Shown
       of={useRepeated(range, signal =>
@@ -86,25 +81,16 @@ function SequenceList({ search, after = "" }: Props) {
           {sequences.length > 0 ? (
             <SequenceTable rows={sequences} />
           ) : (
-            <Empty>
-              {search === "" && after === ""
-                ? `There are no sequences${HERE}.`
-                : "No matching sequences."}
-            </Empty>
+            <Empty>{emptyText(at, "sequences")}</Empty>
           )}
-          <NamePager
-            view="sequences"
-            search={search}
-            after={after}
-            next={more ? asText(sequences.at(-1)?.name ?? "") : undefined}
-          />
+          <NamePager at={at} next={more ? sequences.at(-1)?.name : undefined} />
         </>
       )}
     </Shown>
   );
 }
 
-export function SequencesView(props: Props) {
+export function SequencesView(props: ListPlace) {
   const isLeaderless = useRead("diagnosis.list", {}).result?.cluster.hasLeader === false;
   return (
     <>

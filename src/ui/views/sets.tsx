@@ -2,10 +2,10 @@
 
 import type { WireResultOf } from "holdfast-protocol";
 import { useRead } from "../live.js";
-import { HERE } from "../namespace.js";
 import { Empty, Named, Shown } from "../parts.js";
+import type { ListPlace } from "../route.js";
 import { numberText, shown } from "../words.js";
-import { ListHead, More } from "./list.js";
+import { emptyText, ListHead, NamePager, rangeOf } from "./list.js";
 
 const COLUMNS = [
   ["count", "Partitions"],
@@ -47,29 +47,20 @@ export const SetTable = ({ sets }: Pick<WireResultOf<"partition.list">, "sets">)
   </table>
 );
 
-export function SetsView({ search }: { readonly search: string }) {
-  const reading = useRead("partition.list", {
-    limit: 200,
-    onlyVisible: true,
-    ...(search === "" ? {} : { prefix: search }),
-  });
+export function SetsView(at: ListPlace) {
+  const reading = useRead("partition.list", { limit: 200, onlyVisible: true, ...rangeOf(at) });
   return (
     <>
-      <ListHead view="sets" title="Partitions" search={search} filter="Filter by prefix" />
+      <ListHead view="sets" title="Partitions" search={at.search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
-          {({ sets, more }) =>
-            sets.length === 0 ? (
-              <Empty>
-                {search === "" ? `There are no partition sets${HERE}.` : "No matching sets."}
-              </Empty>
-            ) : (
-              <>
-                <SetTable sets={sets} />
-                <More more={more} />
-              </>
-            )
-          }
+          {({ sets, more, next }) => (
+            <>
+              {sets.length > 0 && <SetTable sets={sets} />}
+              {sets.length === 0 && !more && <Empty>{emptyText(at, "partition sets")}</Empty>}
+              <NamePager at={at} next={more ? (next ?? sets.at(-1)?.name) : undefined} />
+            </>
+          )}
         </Shown>
       </div>
     </>

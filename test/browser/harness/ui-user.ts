@@ -8,13 +8,15 @@ export function userOf(tab: () => Page) {
   const shows = (selector: string, part: string): Promise<unknown> =>
     tab().until(`"${part}" in ${selector}`, `${text(selector)}.includes(${JSON.stringify(part)})`);
 
-  /** Clicks the first button of this text, once it is there. */
-  async function press(label: string, within = "body"): Promise<void> {
-    const buttons = `[...document.querySelectorAll(${JSON.stringify(`${within} button`)})]`;
-    const found = `${buttons}.find(one => one.textContent === ${JSON.stringify(label)})`;
-    await tab().until(`the button "${label}"`, `${found} !== undefined`);
+  /** Clicks the first element with this text, once it is there. */
+  async function click(selector: string, label: string): Promise<void> {
+    const all = `[...document.querySelectorAll(${JSON.stringify(selector)})]`;
+    const found = `${all}.find(one => one.textContent === ${JSON.stringify(label)})`;
+    await tab().until(`"${label}" in ${selector}`, `${found} !== undefined`);
     await tab().evaluate(`${found}.click()`);
   }
+  const press = (label: string, within = "body"): Promise<void> => click(`${within} button`, label);
+  const follow = (label: string): Promise<void> => click("a", label);
 
   /** Types as a keyboard does. */
   async function type(selector: string, words: string): Promise<void> {
@@ -31,5 +33,5 @@ export function userOf(tab: () => Page) {
     await tab().send("Input.dispatchKeyEvent", { type: "keyDown", key, code: key, ...more });
   }
 
-  return { hit, press, shows, text, type };
+  return { follow, hit, press, shows, text, type };
 }
