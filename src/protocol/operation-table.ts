@@ -107,6 +107,7 @@ export const OPERATION_TABLE = {
   "watch.start":       stream("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "lease.grant":        write("numbered", "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "lease.keepalive":    write("safe",     "prompt",   "quorum",  "cheap",     "user",   "quiet", "keepAlive"),
+  "lease.lengthen":     write("dedup",    "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "lease.revoke":       write("numbered", "prompt",   "quorum",  "cheap",     "user",   "audit", "release"),
   "lease.get":           read("get",      "prompt",   "quorum",  "cheap",     "user",   "quiet", "normal"),
   "lease.list":          read("get",      "prompt",   "quorum",  "listing",   "user",   "quiet", "normal"),

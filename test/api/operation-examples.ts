@@ -56,6 +56,10 @@ export const EXAMPLES: { readonly [Name in OperationName]: Examples } = {
     ],
     [{ leases: [] }, {}],
   ],
+  "lease.lengthen": [
+    [{ lease: "a", ttlMs: 3_600_000 }],
+    [{ lease: "a" }, { lease: "a", ttlMs: 86_400_001 }],
+  ],
   "lease.revoke": [[{ lease: "a" }], [{ lease: "A" }]],
   "lease.get": [[{ lease: "a" }], [{}]],
   "lease.list": [[{}, { limit: 5 }], [{ limit: 0 }]],

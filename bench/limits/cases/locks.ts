@@ -86,6 +86,12 @@ export const LOCK_CASES: Cases<"lease" | "lock" | "election"> = {
       oneTransport: true,
     }),
   ],
+  "lease.lengthen": [
+    inState("leases", "longest TTL", (_world, n) => ({
+      lease: leaseId(n),
+      ttlMs: LIMITS.ttlMaxMs,
+    })),
+  ],
   "lease.revoke": [
     inState(
       "empty",

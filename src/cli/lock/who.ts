@@ -97,7 +97,8 @@ const isSilent = ({ ttlMs = 0, aliveMs = 0 }: Pick<Holder, "ttlMs" | "aliveMs">)
 function describeLife({ ttlMs = 0, remainingMs, aliveMs }: Holder): string {
   if (remainingMs === undefined) return "";
   const ends = `expires in ${formatDuration(remainingMs)}`;
-  if (aliveMs === undefined) return `no keep-alive since the leader changed, ${ends}`;
+  // The leader is new, or the lease is lengthened and needs no keep-alives.
+  if (aliveMs === undefined) return ends;
   const seen = `last keep-alive ${formatDuration(aliveMs)} ago, ${ends}`;
   return isSilent({ ttlMs, aliveMs }) ? `${seen}; the client has probably crashed` : seen;
 }

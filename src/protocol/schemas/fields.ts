@@ -286,7 +286,7 @@ export const Holder = record(
     remainingMs: Type.Optional(RemainingMs),
     aliveMs: Type.Optional(
       count(
-        "How long ago the client last renewed the lease. Absent if the leader is unavailable or has not received a keep-alive yet, or if too many listings are waiting for its reply.",
+        "How long ago the client last renewed the lease. Absent for a lengthened lease, if the leader is unavailable or has not received a keep-alive yet, or if too many listings are waiting for its reply.",
       ),
     ),
     asked: Type.Optional(Asked),

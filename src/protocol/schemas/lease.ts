@@ -16,6 +16,7 @@ import {
   RemainingMs,
   record,
   Stamp,
+  TtlMs,
 } from "./fields.js";
 
 export const LeaseGrantParams = record({
@@ -67,6 +68,9 @@ export const LeaseKeepaliveResult = Type.Union([
     stamp: Type.Optional(Stamp),
   }),
 ]);
+
+export const LeaseLengthenParams = record({ lease: Lease, ttlMs: TtlMs });
+export const LeaseLengthenResult = record({ lease: Lease, ttlMs: LeaseTtlMs });
 
 export const LeaseRevokeParams = record({ lease: Lease });
 export const LeaseRevokeResult = record({
@@ -127,6 +131,12 @@ export const LEASE_OPERATIONS = {
     description: "Renews one lease, or several.",
     params: LeaseKeepaliveParams,
     result: LeaseKeepaliveResult,
+    errors: ["LEASE_ENDED", "NO_SUCH_LEASE"],
+  },
+  "lease.lengthen": {
+    description: "Raises a lease's TTL to `ttlMs`, and returns the TTL. A longer TTL is kept.",
+    params: LeaseLengthenParams,
+    result: LeaseLengthenResult,
     errors: ["LEASE_ENDED", "NO_SUCH_LEASE"],
   },
   "lease.revoke": {

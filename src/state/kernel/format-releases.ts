@@ -20,6 +20,7 @@ export const FORMAT_RELEASES: readonly FormatRelease[] = [
       "Dead items do not expire while sequences are held after a restore.",
       "Extending the claim on a queue item never shortens the claim.",
       "A lock, run or claim cannot use the lease that was created for another lock.",
+      "holdfast acquire holds a lock across the steps of a pipeline, because a lease's TTL can be raised.",
       "etcd's mutex and election wait for the quiet time after a restore.",
       "The prefixes line and line/ name one line of sequenced keys.",
       "A transaction that deletes a prefix keeps its locks, and can put keys under it.",

@@ -23,6 +23,8 @@ export interface LeaseView {
   readonly belongsTo: string;
   /** The id of the user who created the lease, or 0 for an unauthenticated caller. */
   readonly user: number;
+  /** True if `lease.lengthen` has raised the TTL. */
+  readonly isLengthened?: boolean;
 }
 
 /** A request left its queue. */
@@ -166,6 +168,8 @@ export interface MachineOutput {
   /** One change of a key, in (revision, sub) order. */
   wrote(change: Change): void;
   leaseGranted(lease: LeaseView): void;
+  /** The lease has a longer TTL, which starts now. */
+  leaseLengthened?(lease: LeaseView): void;
   leaseEnded(lease: LeaseView, reason: EndReason): void;
   /** A request was granted, either immediately or after waiting. */
   granted(grant: Grant): void;

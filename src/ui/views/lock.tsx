@@ -71,14 +71,9 @@ function Ring({ holder: { ttlMs, remainingMs } }: { readonly holder: Request }) 
   );
 }
 
-/** The cluster's leader reports `remainingMs`, but a new leader knows no earlier keep-alives. */
 const Sign = ({ of }: { readonly of: Request }) =>
   of.aliveMs === undefined ? (
-    of.remainingMs === undefined ? (
-      "last keep-alive unknown"
-    ) : (
-      "no keep-alive since the cluster's leader changed"
-    )
+    "last keep-alive unknown"
   ) : (
     <span class={isSilent(of) ? "warn" : ""}>
       last keep-alive <Age ms={of.aliveMs} /> ago

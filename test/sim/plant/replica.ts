@@ -70,8 +70,8 @@ export const REPLICA: readonly Bug[] = [
   {
     name: "a lease lasts twenty seconds longer than its TTL",
     file: "dist/replica/features/leases/lease-clock.js",
-    find: "new LeaseTimer(ttlMs, deadlineMs",
-    replace: "new LeaseTimer(ttlMs, 20_000 + deadlineMs",
+    find: "new LeaseTimer(lease, deadlineMs",
+    replace: "new LeaseTimer(lease, 20_000 + deadlineMs",
     withinSeeds: 10,
     why: "requests behind a dead holder wait far too long",
     by: /too late/,

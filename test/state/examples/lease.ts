@@ -16,6 +16,10 @@ export function leaseCommands(of: Subjects): Recipes<Kind> {
         ...of.shown(),
       }),
     ],
+    "lease.lengthen": [
+      1,
+      () => ({ kind: "lease.lengthen", lease: of.lease(), ttlMs: dice.one(1_000, 8_000, 60_000) }),
+    ],
     "lease.revoke": [2, () => ({ kind: "lease.revoke", lease: of.lease() })],
     "lease.expire": [
       3,
@@ -30,6 +34,10 @@ export function leaseCommands(of: Subjects): Recipes<Kind> {
 
 export const leasePermissions = (): PermissionCases<Kind> => ({
   "lease.grant": [[{ kind: "lease.grant", lease: "c1", ttlMs: 5_000 }, ANYBODY]],
+  "lease.lengthen": [
+    [{ kind: "lease.lengthen", lease: "a1", ttlMs: 60_000 }, ANYBODY],
+    [{ kind: "lease.lengthen", lease: "b1", ttlMs: 60_000 }, ADMIN],
+  ],
   "lease.revoke": [
     [{ kind: "lease.revoke", lease: "a1" }, ANYBODY],
     [{ kind: "lease.revoke", lease: "b1" }, ADMIN],

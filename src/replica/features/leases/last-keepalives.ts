@@ -136,7 +136,7 @@ export class LastKeepAlives {
 
   /** Whether this leader has yet to hear from the lease's client. Only the leader may ask. */
   isUnproven(lease: string): boolean {
-    return this.#parts.leases.lastKeepAlive(lease)?.isKnown === false;
+    return this.#parts.leases.isUnproven(lease);
   }
 
   /**

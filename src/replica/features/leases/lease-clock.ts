@@ -29,8 +29,9 @@ const POSTPONED_CHECK_MS = 1_000;
 const COUNTED_IN_SLICES_MS = 200;
 
 class LeaseTimer implements ExpiryHold {
-  readonly ttlMs: number;
-  readonly ttlClass: TtlClass;
+  ttlMs: number;
+  ttlClass: TtlClass;
+  isLengthened: boolean;
   /** Measured on the lease's own clock (`ttl-classes.ts`). */
   deadlineMs: number;
   /** True if the lease's expiry was proposed in this term and the outcome is not known yet. */
@@ -50,9 +51,10 @@ class LeaseTimer implements ExpiryHold {
   /** The log index of the postponed grant for which the timer has been restarted. */
   grantIndex = 0;
 
-  constructor(ttlMs: number, deadlineMs: number, aliveAtMs: number, isAliveKnown: boolean) {
-    this.ttlMs = ttlMs;
-    this.ttlClass = ttlClassOf(ttlMs);
+  constructor(lease: LeaseView, deadlineMs: number, aliveAtMs: number, isAliveKnown: boolean) {
+    this.ttlMs = lease.ttlMs;
+    this.ttlClass = ttlClassOf(lease.ttlMs);
+    this.isLengthened = lease.isLengthened === true;
     this.deadlineMs = deadlineMs;
     this.aliveAtMs = aliveAtMs;
     this.isAliveKnown = isAliveKnown;
@@ -65,7 +67,7 @@ export interface LastKeepAlive {
   readonly remainingMs: number;
   /** How long the client has been silent. The value is a lower bound if `isKnown` is false. */
   readonly silentMs: number;
-  /** False if the leader is new and the client has not renewed the lease since the election. */
+  /** False if the lease is lengthened, or was not renewed since this leader's election. */
   readonly isKnown: boolean;
 }
 
@@ -229,18 +231,30 @@ export class LeaseClock {
     }
   }
 
+  /** Starts the longer TTL. The timer is kept, because pending keep-alives refer to it. */
+  lengthened(lease: LeaseView): void {
+    const timer = this.#timers.get(lease.id);
+    if (timer !== undefined) {
+      timer.ttlMs = lease.ttlMs;
+      timer.ttlClass = ttlClassOf(lease.ttlMs);
+      timer.isLengthened = true;
+    }
+    this.restarted(lease);
+  }
+
   #restart(id: string, timer: LeaseTimer): void {
     this.#advanceClocks();
     timer.deadlineMs = this.#clocks.nowMs(timer.ttlClass) + timer.ttlMs;
     // As after a keep-alive, the heap keeps the earlier deadline. A proposed expiry has removed the
-    // lease from the heap, and the grant makes that expiry ineffective.
+    // lease from the heap, and the restart makes that expiry ineffective.
     if (timer.expiring) this.#heap.set(id, this.nowMs + timer.ttlMs);
     timer.expiring = false;
   }
 
-  #createTimer({ id, ttlMs }: LeaseView, aliveAtMs: number, isAliveKnown: boolean): void {
+  #createTimer(lease: LeaseView, aliveAtMs: number, isAliveKnown: boolean): void {
+    const { id, ttlMs } = lease;
     const deadlineMs = this.#clocks.nowMs(ttlClassOf(ttlMs)) + ttlMs;
-    this.#timers.set(id, new LeaseTimer(ttlMs, deadlineMs, aliveAtMs, isAliveKnown));
+    this.#timers.set(id, new LeaseTimer(lease, deadlineMs, aliveAtMs, isAliveKnown));
     this.#heap.set(id, this.nowMs + ttlMs);
   }
 
@@ -266,6 +280,11 @@ export class LeaseClock {
   /** Whether this leader has received a keep-alive for the lease. */
   wasRenewed(id: string): boolean {
     return this.#timerOf(id)?.wasRenewed === true;
+  }
+
+  /** Whether this leader has neither granted nor renewed the lease. */
+  isUnproven(id: string): boolean {
+    return this.#timerOf(id)?.isAliveKnown === false;
   }
 
   isExpiring(id: string): boolean {
@@ -301,12 +320,13 @@ export class LeaseClock {
       yield [id, this.#lastKeepAliveOf(this.#current(id, timer))];
   }
 
+  /** A lease is lengthened so that it needs no keep-alives, so its silence suggests no crash. */
   #lastKeepAliveOf(timer: LeaseTimer): LastKeepAlive {
     return {
       ttlMs: timer.ttlMs,
       remainingMs: timer.expiring ? 0 : Math.max(0, this.#leftMs(timer)),
-      silentMs: Math.max(0, this.nowMs - timer.aliveAtMs),
-      isKnown: timer.isAliveKnown,
+      silentMs: timer.isLengthened ? 0 : Math.max(0, this.nowMs - timer.aliveAtMs),
+      isKnown: timer.isAliveKnown && !timer.isLengthened,
     };
   }
 

@@ -93,6 +93,10 @@ export class Applier implements MachineOutput {
     this.#core.subscriptions.leaseGranted(lease);
   }
 
+  leaseLengthened(lease: LeaseView): void {
+    this.#leaseClock.lengthened(lease);
+  }
+
   leaseEnded(lease: LeaseView, reason: EndReason): void {
     this.#leaseClock.ended(lease.id);
     // A job lists its workers by lease, so a worker must wait again with a new lease.

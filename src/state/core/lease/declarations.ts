@@ -1,4 +1,4 @@
-/** Commands that grant, revoke and expire leases. */
+/** Commands that grant, lengthen, revoke and expire leases. */
 
 import { type Applied, anyUser, command, onlyNodes } from "../../kernel/command/declare.js";
 import {
@@ -16,6 +16,7 @@ import { SINCE } from "../../kernel/formats.js";
 import { WORK } from "../../kernel/work.js";
 import { countEndingWithLease } from "../kv/foreseen.js";
 import { applyLeaseExpire, applyLeaseGrant, applyLeaseRevoke } from "./lease-commands.js";
+import { applyLeaseLengthen } from "./lengthen.js";
 import { ended } from "./views.js";
 
 export const LEASE = {
@@ -26,6 +27,16 @@ export const LEASE = {
     struct({ ttlMs: count, owner: byteStringOrNone, labels, lease: volatile(byteString) }),
     { dedupReserve: true, imposesDeadline: false, permission: anyUser },
   ),
+  "lease.lengthen": command(
+    121,
+    SINCE.lengthenedLeases,
+    struct({ lease: byteString, ttlMs: count }),
+    {
+      dedupReserve: true,
+      imposesDeadline: false,
+      permission: ({ lease }, permissions) => permissions.lease(lease),
+    },
+  ),
   "lease.revoke": command(9, SINCE.leases, struct({ lease: byteString }), {
     dedupReserve: true,
     imposesDeadline: false,
@@ -35,8 +46,8 @@ export const LEASE = {
   /**
    * Expires leases. Only the leader proposes this command, and the command is valid only in that
    * leader's term (see `onlyInTerm` in the log). `asOfIndex` is the last entry that the leader had
-   * applied when it proposed the command. If a lease was granted again under the same id after
-   * `asOfIndex`, it is a different lease and is not expired.
+   * applied when it proposed the command. A lease is not expired if it was lengthened after
+   * `asOfIndex`, or granted again under the same id.
    */
   "lease.expire": command(
     10,
@@ -53,12 +64,14 @@ export const LEASE = {
 
 export const LEASE_RESULTS = {
   leaseGranted: { lease: shape.text, ttlMs: shape.count },
+  leaseLengthened: { lease: shape.text, ttlMs: shape.count },
   leaseRevoked: { lease: shape.text, revoked: shape.flag, ended },
   leasesExpired: { count: shape.count },
 } satisfies ResultTable;
 
 export const APPLY_LEASE: Applied<typeof LEASE> = {
   "lease.grant": applyLeaseGrant,
+  "lease.lengthen": applyLeaseLengthen,
   "lease.revoke": applyLeaseRevoke,
   "lease.expire": applyLeaseExpire,
 };

@@ -18,6 +18,7 @@ export class Lease implements LeaseView {
   readonly user: number;
   /** Whether the lease is from before a restore. See `restored.ts`. */
   readonly isRestored: boolean;
+  readonly isLengthened: boolean;
   readonly #sinceIndex: number;
 
   constructor(fields: LeaseView & { readonly sinceIndex: number; readonly isRestored?: boolean }) {
@@ -29,11 +30,12 @@ export class Lease implements LeaseView {
     this.belongsTo = fields.belongsTo;
     this.user = fields.user;
     this.isRestored = fields.isRestored === true;
+    this.isLengthened = fields.isLengthened === true;
   }
 
   /**
-   * The result of `sinceIndexOf` when the lease was created or loaded from a snapshot. The value
-   * differs between nodes.
+   * The result of `sinceIndexOf` when the lease was created, lengthened or loaded from a snapshot.
+   * The value differs between nodes.
    */
   get sinceIndex(): number {
     return this.#sinceIndex;
@@ -57,14 +59,20 @@ export class Lease implements LeaseView {
       user: this.user,
       sinceIndex: this.sinceIndex,
       isRestored,
+      isLengthened: this.isLengthened,
     });
+  }
+
+  /** Returns the lease with a longer TTL, which starts at the log index `sinceIndex`. */
+  lengthened(ttlMs: number, sinceIndex: number): Lease {
+    return new Lease({ ...this, ttlMs, sinceIndex, isLengthened: true });
   }
 }
 
 /**
  * Returns the log index of the command that last gave the lease its full TTL. That command granted
- * either the lease itself or the lock request that owns the lease. The leader may have proposed the
- * lease's expiry just before the grant, and an expiry proposed before this index has no effect.
+ * or lengthened the lease, or granted the lock request that owns the lease. The leader may have
+ * proposed the lease's expiry just before, and an expiry proposed before this index has no effect.
  *
  * A grant does not update its lease, because finding the lease would be most of the grant's cost.
  * The index of the grant cannot get lost, because a private lease ends with its granted request.

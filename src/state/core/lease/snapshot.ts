@@ -15,6 +15,10 @@ import type { Section } from "../../kernel/snapshot/section.js";
 import { leaseBytes } from "../budget/size.js";
 import { EndedLease, Lease, sinceIndexOf } from "./lease.js";
 
+/** The bits of a lease's flags. */
+const RESTORED = 1;
+const LENGTHENED = 2;
+
 function writeLease(into: Writer, lease: Lease, format: number, sinceIndex: number): void {
   into.string(lease.id);
   into.count(lease.ttlMs);
@@ -23,11 +27,12 @@ function writeLease(into: Writer, lease: Lease, format: number, sinceIndex: numb
   into.string(lease.belongsTo);
   into.count(sinceIndex);
   if (format >= SINCE.users) into.count(lease.user);
-  if (format >= SINCE.recordedRestores) into.count(lease.isRestored ? 1 : 0);
+  if (format >= SINCE.recordedRestores)
+    into.count((lease.isRestored ? RESTORED : 0) | (lease.isLengthened ? LENGTHENED : 0));
 }
 
 function readLease(from: Reader, format: number): Lease {
-  return new Lease({
+  const fields = {
     id: readText(from, "lease"),
     ttlMs: from.count("ttlMs"),
     owner: readText(from, "owner"),
@@ -35,8 +40,10 @@ function readLease(from: Reader, format: number): Lease {
     belongsTo: readText(from, "belongsTo"),
     sinceIndex: from.count("sinceIndex"),
     user: format < SINCE.users ? 0 : from.count("user"),
-    isRestored: format >= SINCE.recordedRestores && from.count("isRestored") > 0,
-  });
+  };
+  const flags = format < SINCE.recordedRestores ? 0 : from.count("flags");
+  const isRestored = (flags & RESTORED) !== 0;
+  return new Lease({ ...fields, isRestored, isLengthened: (flags & LENGTHENED) !== 0 });
 }
 
 function writeEndedLease(into: Writer, ended: EndedLease): void {

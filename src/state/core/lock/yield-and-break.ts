@@ -19,6 +19,7 @@ import {
 } from "../kv/record.js";
 import { finishByRemoving } from "../kv/remove.js";
 import { indexDeadline } from "../kv/write.js";
+import { gracePeriodMs } from "../lease/lengthen.js";
 import type { Blame } from "./ended.js";
 import { currentKey, grantDetails, grantStatus, notHeld } from "./grant-status.js";
 import { requestsOf, updateAll } from "./multi-lock.js";
@@ -157,7 +158,8 @@ export function applyBreak(
   if (afterMs > state.limits.maxGraceMs) return invalid("afterMs");
   const found = grantStatus(state, grant);
   if (found.held !== null && afterMs > 0 && isActiveRequest(found.held)) {
-    return scheduleBreak(state, found.held, afterMs, { by, why });
+    const graceMs = gracePeriodMs(state, found.held.lease, afterMs);
+    return scheduleBreak(state, found.held, graceMs, { by, why });
   }
   // Readers share one token, so the token identifies a reader only if no other request is granted.
   // A reader in its lock delay still counts as granted.

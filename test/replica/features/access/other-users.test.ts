@@ -108,6 +108,7 @@ const DENIED: Partial<Record<OperationName, Attempts>> = {
     { success: [{ ack: of.claim }] },
   ],
   "lease.keepalive": ({ lease }) => [{ lease }, { leases: [lease] }],
+  "lease.lengthen": ({ lease }) => [{ lease, ttlMs: 86_400_000 }],
   "lease.revoke": ({ lease }) => [{ lease }],
   "lease.get": ({ lease }) => [{ lease }],
   "lock.acquire": ({ lease }) => [{ name: "app/other", lease }],
