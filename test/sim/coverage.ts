@@ -119,6 +119,7 @@ export const RARE = {
   "a lock delay began": "a holder's lease expires, and no request is granted at once",
   "a lock delay ended": "the next request is granted after it",
   "broken after its grace period": "a holder was asked to yield, did not, and its lock is broken",
+  "a break cut short the renewal of a lengthened lease": "the keep-alive reports the deadline",
   "a break was requested twice": "the earlier deadline applies",
   "a holder was notified of a yield request": "its yieldSignal has fired",
   "a leader resigned to a chosen successor": "before other candidates that were ahead in the queue",

@@ -44,7 +44,10 @@ export interface Conditions {
 
 interface LiveLease {
   readonly term: number;
-  readonly grantedMs: number;
+  /** When it was granted or last lengthened. */
+  grantedMs: number;
+  ttlMs: number;
+  isLengthened?: true;
   /** A response confirmed it until then. */
   provenMs: number;
   /** When it last got a lock. */
@@ -90,6 +93,12 @@ export class LeaseModel {
     return this.#grants.get(id) ?? 0;
   }
 
+  /** Returns 0 unless the lease has been lengthened. */
+  lengthenedTtlMs(id: string): number {
+    const lease = this.#live.get(id);
+    return lease?.isLengthened === true ? lease.ttlMs : 0;
+  }
+
   // What the clients do.
 
   /** From now on its leases are kept alive. */
@@ -124,11 +133,22 @@ export class LeaseModel {
     this.#termBeganMs = this.#nowMs();
   }
 
-  granted({ id }: LeaseView): void {
+  granted({ id, ttlMs }: LeaseView): void {
     const grantedMs = this.#nowMs();
-    this.#live.set(id, { term: this.#term, grantedMs, provenMs: 0, lockedMs: 0 });
+    this.#live.set(id, { term: this.#term, grantedMs, ttlMs, provenMs: 0, lockedMs: 0 });
     this.#expiredMs.delete(id);
     this.#grants.set(id, this.grantsOf(id) + 1);
+  }
+
+  /** A TTL only grows, and the longer TTL starts with its command. */
+  lengthened({ id, ttlMs }: LeaseView): void {
+    const lease = this.#live.get(id);
+    if (lease === undefined) this.#fail(`the ended lease ${id} was lengthened`);
+    if (ttlMs <= lease.ttlMs)
+      this.#fail(`the TTL of the lease ${id} went from ${lease.ttlMs} to ${ttlMs} ms`);
+    lease.ttlMs = ttlMs;
+    lease.isLengthened = true;
+    lease.grantedMs = this.#nowMs();
   }
 
   /** The lease got a lock. */

@@ -14,6 +14,7 @@ import type {
 } from "../../src/state/index.js";
 import { sometimes } from "./coverage.js";
 import { deadlockedThreads, type LockRequest } from "./deadlocks.js";
+import type { LeaseModel } from "./lease-model.js";
 
 /** The machine's event when a waiting request was requeued. */
 interface Move {
@@ -64,6 +65,7 @@ export interface Applied {
 }
 
 export class LockModel {
+  readonly #leases: LeaseModel;
   readonly #applied: () => Applied;
   readonly #fail: (what: string) => never;
   readonly #queues = new Map<string, LockQueue>();
@@ -83,7 +85,8 @@ export class LockModel {
   /** A request was queued that may be part of a deadlock. */
   #mayCircle = false;
 
-  constructor(applied: () => Applied, fail: (what: string) => never) {
+  constructor(applied: () => Applied, leases: LeaseModel, fail: (what: string) => never) {
+    this.#leases = leases;
     this.#applied = applied;
     this.#fail = fail;
   }
@@ -306,7 +309,8 @@ export class LockModel {
     const one = this.#byKey.get(key);
     if (one === undefined || one.token === 0)
       this.#fail(`${key} is to be broken, but does not hold`);
-    const saidMs = this.#applied().clusterTimeMs + afterMs;
+    const graceMs = Math.max(afterMs, this.#leases.lengthenedTtlMs(one.lease));
+    const saidMs = this.#applied().clusterTimeMs + graceMs;
     if (endsMs > saidMs || endsMs > one.byMs)
       this.#fail(`${key} is to be broken at ${endsMs}, not by ${Math.min(saidMs, one.byMs)}`);
     if (one.breaksMs < NEVER) sometimes("a break was requested twice");

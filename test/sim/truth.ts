@@ -143,7 +143,7 @@ export class Truth implements MachineOutput, Conditions {
     const fail: Fail = (what, category) => this.fail(what, category);
     this.keys = new KeyHistory(fail);
     this.leases = new LeaseModel(this, nowMs, fail);
-    this.locks = new LockModel(() => this.#audit, fail);
+    this.locks = new LockModel(() => this.#audit, this.leases, fail);
     this.#runs = new RunsOfJobs(fail);
     this.#runHistory = new RunHistory(this.machine, fail);
     this.#size = new StateSize(this);
@@ -345,6 +345,10 @@ export class Truth implements MachineOutput, Conditions {
 
   leaseGranted(lease: LeaseView): void {
     this.leases.granted(lease);
+  }
+
+  leaseLengthened(lease: LeaseView): void {
+    this.leases.lengthened(lease);
   }
 
   leaseEnded(lease: LeaseView, reason: EndReason): void {

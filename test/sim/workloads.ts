@@ -33,6 +33,7 @@ import { partitionWorkers } from "./partition-workers.js";
 import { lateRenewals } from "./paused-failover.js";
 import { pausedHolders, suspendedHolders } from "./paused-holders.js";
 import { permits } from "./permits.js";
+import { pipelines } from "./pipelines.js";
 import { poisonings } from "./poisonings.js";
 import { privateJobs } from "./private-jobs.js";
 import { privateLeases } from "./private-leases.js";
@@ -106,6 +107,7 @@ const RARE = {
   directories: { oneIn: 8, parts: times(2, "tree", directories) },
   knownLeases: { oneIn: 16, parts: times(2, "known", knownLeases) },
   privateLeases: { oneIn: 16, parts: times(1, "borrower", privateLeases) },
+  pipelines: { oneIn: 12, parts: times(2, "pipeline", pipelines) },
   poisonings: { oneIn: 16, parts: times(1, "poison", poisonings) },
   suspended: { oneIn: 8, parts: times(2, "suspended", suspendedHolders) },
   deadlines: {
