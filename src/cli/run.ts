@@ -20,23 +20,6 @@ Durations require a unit, as in 500ms, 30s, 5m, 1h30m or 1d.
 Every node serves a web UI at /ui, by default http://127.0.0.1:2379/ui.
 The manual is at /docs/, by default http://127.0.0.1:2379/docs/.`;
 
-/**
- * Commands that users of other tools may try. Without special handling, commander would suggest
- * `lease` for them.
- */
-const RELEASE = ["release", "unlock"] as const;
-
-function noRelease(name: string): Command {
-  const command = withUsageCode(new Command(name)).helpOption(false);
-  command.allowUnknownOption().allowExcessArguments();
-  return command.action(() => {
-    command.error(
-      `error: there is no command ${name}. holdfast lock releases its lock when CMD exits. ` +
-        "To get a lock from another holder, use holdfast yield NAME or holdfast break NAME",
-    );
-  });
-}
-
 async function program(name: string, afterDashes: readonly string[]): Promise<Command> {
   const holdfast = withUsageCode(new Command("holdfast"))
     .description(
@@ -50,7 +33,6 @@ async function program(name: string, afterDashes: readonly string[]): Promise<Co
     .addHelpText("after", HELP);
   const commands = VERSION_FLAGS.includes(name) ? [] : await commandsFor(name);
   for (const make of commands) holdfast.addCommand(make(afterDashes));
-  for (const other of RELEASE) holdfast.addCommand(noRelease(other), { hidden: true });
   // `serve` is declared here only so that it appears in the help. main.ts handles the command.
   holdfast
     .command("serve")

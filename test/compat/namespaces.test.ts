@@ -2,6 +2,7 @@
 import { type Client, connect, connectOver, nodePlatform } from "holdfast-client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { RELEASES } from "../../scripts/test/peer-releases.js";
+import { holdfast } from "../e2e/cli/holdfast.js";
 import { Cluster, type Node } from "../e2e/harness/cluster.js";
 import { programsOf } from "./released.js";
 
@@ -90,4 +91,14 @@ test("the upgraded member clears a namespace through the old leader", async () =
   const deleted = await client.clearNamespace({ force: true });
   expect(deleted).toMatchObject({ keys: 1, locks: 1, queues: 1, items: 1 });
   expect((await leader.post("/v1/kv/range", { prefix: "CI/" })).body.records).toEqual([]);
+});
+
+test("holdfast acquire fails before it waits, on an old and on an upgraded member", async () => {
+  await leader.post("/v1/lock/acquire", { name: "deploy", ttlMs: 600_000 });
+  for (const { url } of [follower, upgraded])
+    expect(await holdfast(["acquire", "deploy", "--ttl", "1h"], { endpoints: url })).toMatchObject({
+      code: 4,
+      out: "",
+      err: expect.stringMatching(/^holdfast: \w+: acquire needs Holdfast 0\.13\.0.*finalize.*\n$/),
+    });
 });

@@ -86,7 +86,7 @@ describe("the commands in the pages", () => {
   });
 
   test.each([
-    ["holdfast unlock a", "unlock"],
+    ["holdfast relock a", "relock"],
     ["$ npx holdfast --endpoints n1:2379 job lst", "lst"],
     ["ExecStart=/usr/local/bin/holdfast serve --datadir=/data", "--datadir"],
     ["holdfast once a --cron @daily -- holdfast lock a --nowait -- ls -l", "--nowait"],

@@ -2,7 +2,7 @@
 import { complain, withContext } from "../frame/context.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { type GuardOptions, guardFrom, withHeldBy } from "./guards.js";
+import { confirmGrant, type GuardOptions, guardFrom, withHeldBy } from "./guards.js";
 import { type WriteOptions, withValue, writtenFrom } from "./write-options.js";
 
 const HELP = `
@@ -26,6 +26,7 @@ export function append() {
     const written = await writtenFrom(text, options);
     if (typeof written === "number") return written;
     return withContext(options, async ({ client, json, print, printJson }) => {
+      await confirmGrant(client, options);
       const result = await client.call("kv.append", { prefix, ...written, ...guard });
       const key = Buffer.from(result.key).toString();
       if (json) printJson({ ...result, key });

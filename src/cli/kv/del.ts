@@ -12,6 +12,7 @@ import { action, clusterCommand } from "../frame/program.js";
 import { type Deleted, deleteBelow, keyPages } from "./delete-below.js";
 import {
   type Conditions,
+  confirmGrant,
   explainFailedCondition,
   type GuardOptions,
   guardFrom,
@@ -180,10 +181,9 @@ export function del() {
     const isMany = options.prefix === true || options.all === true;
     if (isMany && (guard.prevExist === false || guard.prevRevision !== undefined))
       return complain("--if-absent and --if-revision require a single KEY", options);
-    return withContext(options, context =>
-      isMany
-        ? deleteMany(context, key ?? "", options, guard)
-        : deleteOne(context, key ?? "", options, guard),
-    );
+    return withContext(options, async context => {
+      await confirmGrant(context.client, options);
+      return (isMany ? deleteMany : deleteOne)(context, key ?? "", options, guard);
+    });
   });
 }

@@ -3,11 +3,12 @@
  * parameters, and explains a condition that failed.
  */
 import { type Command, Option } from "commander";
-import { HoldfastError } from "holdfast-client";
+import { type Client, HoldfastError } from "holdfast-client";
 import type { WireParamsOf } from "holdfast-protocol";
 import { type CommonOptions, complain } from "../frame/context.js";
 import { cut, printable, textOf } from "../frame/output/table.js";
 import { wholeNumber } from "../frame/program.js";
+import { checkGrant, type Grant, parseGrant } from "../held/grant.js";
 
 export interface GuardOptions extends CommonOptions {
   readonly ifAbsent?: boolean;
@@ -37,9 +38,22 @@ export function withGuards(command: Command): Command {
 export function withHeldBy(command: Command): Command {
   return command
     .addOption(
-      new Option("--held-by <lock>", "proceed only if this lock is held (requires --token)"),
+      new Option(
+        "--held-by <lock>",
+        "proceed only if this grant from holdfast acquire, or this lock with --token, is held",
+      ),
     )
     .option("--token <token>", "fencing token for --held-by", wholeNumber);
+}
+
+/** Without `--token`, the value of `--held-by` is a grant from `holdfast acquire`. */
+const grantIn = ({ heldBy, token }: GuardOptions): Grant | null =>
+  heldBy === undefined || token !== undefined ? null : parseGrant(heldBy);
+
+/** Checks the grant's lease before the write, whose condition covers only the name and token. */
+export async function confirmGrant(client: Client, options: GuardOptions): Promise<void> {
+  const grant = grantIn(options);
+  if (grant !== null) await checkGrant(client, grant);
 }
 
 /**
@@ -52,11 +66,11 @@ export function guardFrom(options: GuardOptions): Conditions | null {
     complain("only one of --if-absent, --if-exists and --if-revision can be used", options);
     return null;
   }
-  if ((options.heldBy === undefined) !== (options.token === undefined)) {
-    complain("--held-by and --token must be used together", options);
+  const { name, token } = grantIn(options) ?? { name: options.heldBy, token: options.token };
+  if ((name === undefined) !== (token === undefined)) {
+    complain("--held-by needs a grant from holdfast acquire, or a lock with --token", options);
     return null;
   }
-  const { heldBy: name, token } = options;
   return {
     ...(options.ifAbsent ? { prevExist: false } : {}),
     ...(options.ifExists ? { prevExist: true } : {}),

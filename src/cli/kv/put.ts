@@ -6,7 +6,13 @@ import { EXIT } from "../frame/output/exit-codes.js";
 import { nameArgument } from "../frame/output/name-argument.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { explainFailedCondition, type GuardOptions, guardFrom, withGuards } from "./guards.js";
+import {
+  confirmGrant,
+  explainFailedCondition,
+  type GuardOptions,
+  guardFrom,
+  withGuards,
+} from "./guards.js";
 import { type WriteOptions, withValue, writtenFrom } from "./write-options.js";
 
 type PutOptions = GuardOptions & WriteOptions & { readonly keepLease?: boolean };
@@ -42,6 +48,7 @@ export function put() {
     const isEdit = guard.prevExist === true || guard.prevRevision !== undefined;
     const mayRemoveExpiry = isEdit && !(options.keepLease || options.ttl || options.lease);
     return withContext(options, async ({ client, json, print, printJson }) => {
+      await confirmGrant(client, options);
       const { revision, created, lease, prev } = await client
         .call("kv.put", {
           key,

@@ -6,13 +6,13 @@ import type { Client, Lock } from "holdfast-client";
 import { action, wholeNumber } from "../frame/program.js";
 import { type QueueingOptions, queueingCommand, runWhileHeld, waitForLock } from "./hold.js";
 
-interface LockOptions extends QueueingOptions {
+export interface LockOptions extends QueueingOptions {
   readonly shared?: boolean;
   readonly permits?: number;
 }
 
 /** Returns an error message if the options conflict, otherwise null. */
-function misuse(names: readonly string[], { shared, permits }: LockOptions): string | null {
+export function misuse(names: readonly string[], { shared, permits }: LockOptions): string | null {
   if (permits === 0) return "--permits must be at least 1";
   if (new Set(names).size < names.length) return "a name is given twice";
   if (names.length === 1) return null;
@@ -23,12 +23,18 @@ function misuse(names: readonly string[], { shared, permits }: LockOptions): str
   return null;
 }
 
-function lockOf(client: Client, names: readonly string[], options: LockOptions): Lock {
+export function lockOf(client: Client, names: readonly string[], options: LockOptions): Lock {
   const [name = ""] = names;
   if (options.permits !== undefined) return client.semaphore(name, { permits: options.permits });
   if (options.shared === true) return client.lock(name, { mode: "shared" });
   return client.lock(names.length === 1 ? name : names);
 }
+
+export const permitsOption = (): Option =>
+  new Option(
+    "--permits <n>",
+    "use a semaphore that allows n holders; all clients must use the same n",
+  ).argParser(wholeNumber);
 
 /** `command` holds the arguments after `--`. */
 export function lockCommand(command: readonly string[]): Command {
@@ -41,14 +47,7 @@ export function lockCommand(command: readonly string[]): Command {
         "acquire a shared lock, which other readers can hold at the same time",
       ),
     )
-    .addOption(
-      new Option(
-        "--permits <n>",
-        "use a semaphore that allows n holders; all clients must use the same n",
-      )
-        .argParser(wholeNumber)
-        .conflicts("shared"),
-    )
+    .addOption(permitsOption().conflicts("shared"))
     .addHelpText(
       "after",
       "With several names, HOLDFAST_LOCK_NAME and HOLDFAST_LOCK_KEY refer to the first.\n\n" +

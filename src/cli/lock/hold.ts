@@ -41,7 +41,7 @@ import { prepareToRun } from "../held/runner.js";
 import { marginMsOf } from "../held/watchdog-protocol.js";
 import { IS_WINDOWS, WINDOWS_HELP } from "../held/windows/system.js";
 
-const DEFAULT_TTL_MS = 15_000;
+export const DEFAULT_TTL_MS = 15_000;
 const LARGEST_EXIT_CODE = 255;
 /** The signals that a process cannot catch. */
 const NOT_TO_HANDLE: ReadonlySet<string> = new Set(["SIGKILL", "SIGSTOP"]);
@@ -117,27 +117,31 @@ export function heldCommand(name: string, description: string): Command {
     .addHelpText("after", EXIT_HELP + WINDOWS_HELP);
 }
 
-/** Like `heldCommand`, but adds the options for waiting in the lock's queue. */
-export function queueingCommand(name: string, description: string): Command {
-  return heldCommand(name, description)
+/** Adds the options for waiting in the lock's queue. */
+export function withWaiting(command: Command): Command {
+  return command
     .addOption(
       new Option("--wait <duration>", "give up after this time (default: no limit)").argParser(
         waitMs,
       ),
     )
-    .addOption(new Option("--try", "do not wait").conflicts("wait"))
-    .option(
-      "-E, --conflict-exit-code <n>",
-      "exit code if the lock is not acquired (default 120)",
-      wholeNumber,
-    );
+    .addOption(new Option("--try", "do not wait").conflicts("wait"));
+}
+
+/** Like `heldCommand`, for a command that waits in the lock's queue. */
+export function queueingCommand(name: string, description: string): Command {
+  return withWaiting(heldCommand(name, description)).option(
+    "-E, --conflict-exit-code <n>",
+    "exit code if the lock is not acquired (default 120)",
+    wholeNumber,
+  );
 }
 
 /**
  * Returns how long to wait for the cluster. If `--timeout` is not given, the result is based on the
  * `--wait` time.
  */
-function timeoutOf(options: QueueingOptions): number {
+export function timeoutOf(options: QueueingOptions): number {
   const { timeout, wait = PATIENCE_MS } = options;
   if (timeout !== undefined) return timeout;
   return options.try === true ? DEFAULT_TIMEOUT_MS : Math.max(DEFAULT_TIMEOUT_MS, wait);
