@@ -26,6 +26,16 @@ export const COMMAND_MODULES: readonly CommandModule[] = [
     load: async () => [(await import("./lock/command.js")).lockCommand],
   },
   {
+    names: ["acquire"],
+    group: LOCKS,
+    load: async () => [(await import("./lock/acquire.js")).acquireCommand],
+  },
+  {
+    names: ["renew", "check", "release", "unlock"],
+    group: LOCKS,
+    load: async () => (await import("./lock/steps.js")).stepCommands,
+  },
+  {
     names: ["elect"],
     group: LOCKS,
     load: async () => [(await import("./lock/elect.js")).electCommand],
