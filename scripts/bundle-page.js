@@ -13,6 +13,7 @@ const STYLES = [
   "problems.css",
   "queue.css",
   "tenants.css",
+  "actions/failure.css",
   "narrow.css",
 ];
 

@@ -14,11 +14,10 @@ import {
 } from "holdfast-client";
 import { ALLOW_STANDBY } from "holdfast-protocol";
 import { clusterIdAt, mayDial } from "./failover.js";
-import { hasProxyPrefix, isPathCertain, PATH } from "./namespace.js";
+import { hasProxyPrefix, isPathCertain, PATH, TO_ROOT } from "./namespace.js";
 
 /** The rest of the client is left out of the bundle; see scripts/bundle-page.js. */
 type PageClient = Pick<Client, "call" | "state" | "onState" | "close"> & {
-  lock(name: string): Pick<ReturnType<Client["lock"]>, "break">;
   queue(name: string): Pick<ReturnType<Client["queue"]>, "purge" | "requeue">;
 };
 
@@ -73,10 +72,13 @@ let current = OWN;
 let waiting: ReturnType<typeof setTimeout> | undefined;
 let client = open();
 
+/** The root of the node in use, for links that must still work after a failover. Often relative. */
+export const nodeRoot = signal(TO_ROOT);
+
 export const hf = (): PageClient => client;
 
 function open(): PageClient {
-  const opened = connectAs("");
+  const opened = connectOver(platformFor(current), current, { ...credentials, quiet: true });
   opened.onState(state => {
     if (opened !== client) return;
     clearTimeout(waiting);
@@ -112,12 +114,6 @@ async function respondingNode(): Promise<string | null> {
 /** The node in use may have been chosen before the user had credentials to protect. */
 const nodeForSecrets = (): string => (mayDial(current, OWN, true) ? current : OWN);
 
-/** Creates a separate client, which the caller must close. Its calls are attributed to `owner`. */
-export function connectAs(owner: string): PageClient {
-  const options = { ...(owner === "" ? {} : { owner }), ...credentials };
-  return connectOver(platformFor(current), current, { ...options, quiet: true });
-}
-
 /** Creates a separate client for a login or a logout, which the caller must close. */
 export function connectWith(as: Credentials | null): PageClient {
   const node = nodeForSecrets();
@@ -129,6 +125,7 @@ function replace(node: string): void {
   // The new client reports no change of state if its node is unreachable too.
   if (former.state === "connecting" || node !== current) failOverSoon();
   current = node;
+  nodeRoot.value = node === OWN ? TO_ROOT : `${node}/`;
   client = open();
   void former.close();
 }

@@ -212,7 +212,9 @@ test("the defaults and a tenant's limits can be changed and cleared", async () =
   await press("Limits…");
   await type("dialog [name=field-maxClaimed]", "1000001");
   await press("Save", "dialog");
-  await shows("dialog [role=alert]", "maxClaimed");
+  expect(await page.evaluate('document.querySelector("dialog input:invalid").name')).toBe(
+    "field-maxClaimed",
+  );
   await press("Cancel", "dialog");
   await press("Clear limits…");
   await press("Clear", "dialog");

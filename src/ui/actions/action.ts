@@ -10,17 +10,29 @@ export interface Said {
   readonly values: Readonly<Record<string, string>>;
 }
 
-export interface Field {
+interface BaseField {
   readonly name: string;
   readonly label: string;
-  /**
-   * The value of a `flag` is "yes" or "". A `time` has no zone, and a `text` may be empty. A
-   * `limit` is a whole number or empty, and `seconds` are at least a millisecond.
-   */
-  readonly kind: "number" | "limit" | "seconds" | "flag" | "time" | "text";
   readonly value: string;
   readonly hint?: string;
 }
+
+/** The value of a `flag` is "yes" or "". A `time` has no zone, and a `text` may be empty. */
+interface PlainField extends BaseField {
+  readonly kind: "flag" | "time" | "text";
+}
+
+/** A `count` is a whole number, and a `limit` is a whole number or empty. */
+interface NumberField extends BaseField {
+  readonly kind: "number" | "count" | "limit";
+  /**
+   * The node's bounds, in the field's unit. The browser checks them, because the node's error would
+   * name a parameter and a unit that the dialog does not show.
+   */
+  readonly range: readonly [min: number, max: number];
+}
+
+export type Field = PlainField | NumberField;
 
 export interface Action {
   readonly title: string;
@@ -45,9 +57,14 @@ export interface Action {
   readonly reason?: "asked" | "wanted";
   readonly fields?: readonly Field[];
   readonly isDangerous?: boolean;
+  /** True if the action may need several writes, so that a failure can leave it partly done. */
+  readonly isBatched?: boolean;
   /** The previous step, to which the user can return. */
   readonly back?: Action;
-  /** Runs the action, and resolves with a confirmation message or with the next step. */
+  /**
+   * Runs the action, and resolves with a confirmation message or with the next step. The message
+   * states only what a response from the cluster has confirmed.
+   */
   readonly run: (said: Said) => Promise<string | Action>;
 }
 

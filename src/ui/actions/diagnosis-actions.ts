@@ -1,5 +1,5 @@
 /** Actions that affect only the diagnosis: mutes, and declarations of what is normal. */
-import type { WireResultOf } from "holdfast-protocol";
+import { LIMITS, type WireResultOf } from "holdfast-protocol";
 import { access, may } from "../access.js";
 import { hf } from "../connection.js";
 import type { Text } from "../words.js";
@@ -21,7 +21,15 @@ export const mute = ({ kind, name, code }: Finding): Action => ({
   effects: ["The finding stays visible, but triggers no alerts until the mute expires."],
   verb: "Mute",
   reason: "wanted",
-  fields: [{ name: "hours", label: "Duration, in hours", kind: "number", value: "8" }],
+  fields: [
+    {
+      name: "hours",
+      label: "Duration, in hours",
+      kind: "number",
+      value: "8",
+      range: [0.01, LIMITS.muteMaxMs / 3_600_000],
+    },
+  ],
   run: async ({ by, why, values }) => {
     const forMs = Math.round(Number(values["hours"]) * 3_600_000);
     await hf().call("diagnosis.mute", {
@@ -61,6 +69,7 @@ const minutes = (name: string, label: string, ms = 0): Field => ({
   label: `${label}, in minutes`,
   kind: "number",
   value: String(ms / 60_000),
+  range: [0, LIMITS.expectedMaxMs / 60_000],
   hint: "Use 0 to declare nothing.",
 });
 

@@ -2,12 +2,13 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { access } from "../access.js";
-import { messageOf } from "../connection.js";
+import { logins } from "../connection.js";
 import { Modal } from "../modal.js";
 import { isInNamespace } from "../namespace.js";
 import { notify, Shown } from "../parts.js";
 import { useRepeated } from "../slow-read.js";
 import { type Action, type Field, isUnlocked, proposed, setUnlocked } from "./action.js";
+import { type Failure, FailureText, LateFailures, lateFailures } from "./failure.js";
 
 const OWN_NAME = "holdfast-name";
 
@@ -15,7 +16,14 @@ const close = (): void => {
   proposed.value = null;
 };
 
-export function ActionDialog() {
+export const ActionDialog = () => (
+  <>
+    <LateFailures />
+    <Dialog />
+  </>
+);
+
+function Dialog() {
   const action = proposed.value;
   // Unlocking, or the next step, replaces the button that had the focus.
   useEffect(() => {
@@ -52,7 +60,7 @@ const Unlock = () => (
 );
 
 function Form({ action }: { readonly action: Action }) {
-  const [failure, setFailure] = useState("");
+  const [failure, setFailure] = useState<Failure | null>(null);
   const [isBusy, setBusy] = useState(false);
   const { extent, reason, fields = [], items, back, isDangerous = false } = action;
   const { user } = access.value;
@@ -62,15 +70,19 @@ function Form({ action }: { readonly action: Action }) {
     const by = user ?? text("by");
     if (user === undefined && by !== "") localStorage.setItem(OWN_NAME, by);
     setBusy(true);
-    setFailure("");
+    setFailure(null);
     const values = Object.fromEntries(fields.map(({ name }) => [name, text(`field-${name}`)]));
+    // The outcome can contain names that the next user must not see.
+    const login = logins.value;
     try {
       const next = await action.run({ by, why: text("why"), values });
-      if (typeof next === "string") notify(next);
+      if (typeof next === "string" && login === logins.value) notify(next);
       // The user may have closed the dialog in the meantime.
       if (proposed.value === action) proposed.value = typeof next === "string" ? null : next;
     } catch (error) {
-      setFailure(messageOf(error));
+      if (form.isConnected) setFailure({ action, error });
+      else if (login === logins.value)
+        lateFailures.value = [...lateFailures.value, { action, error }];
       setBusy(false);
     }
   };
@@ -95,15 +107,16 @@ function Form({ action }: { readonly action: Action }) {
         <Input key={field.name} field={field} />
       ))}
       {reason !== undefined && <Reason isWanted={reason === "wanted"} user={user} />}
-      {failure !== "" && (
-        <p class="bad" role="alert">
-          {failure}
+      {failure !== null && <FailureText failure={failure} />}
+      {isBusy && (
+        <p class="soft" role="status">
+          Waiting for the cluster … Closing this dialog does not stop the action.
         </p>
       )}
       <div class="buttons">
         {back !== undefined && <ActionButton label="Back" action={back} />}
         <button type="button" onClick={close}>
-          {action.verb.startsWith("Cancel") ? "Close" : "Cancel"}
+          {isBusy || failure !== null || action.verb.startsWith("Cancel") ? "Close" : "Cancel"}
         </button>
         <button type="submit" class={isDangerous ? "danger" : "main"} disabled={isBusy}>
           {action.verb}
@@ -160,9 +173,9 @@ const Reason = ({ isWanted, user }: ReasonProps) => (
 );
 
 const INPUTS = {
-  number: { type: "number", min: 0, step: "any", required: true },
-  limit: { type: "number", min: 0 },
-  seconds: { type: "number", min: 0.001, step: "any", required: true },
+  number: { type: "number", step: "any", required: true },
+  count: { type: "number", required: true },
+  limit: { type: "number" },
   time: {
     type: "datetime-local",
     min: "2000-01-01T00:00",
@@ -173,8 +186,10 @@ const INPUTS = {
   text: { type: "text", autocomplete: "off" },
 } as const;
 
-const Input = ({ field: { name, label, kind, value, hint } }: { readonly field: Field }) =>
-  kind === "flag" ? (
+function Input({ field }: { readonly field: Field }) {
+  const { name, label, kind, value, hint } = field;
+  const [min, max] = "range" in field ? field.range : [];
+  return kind === "flag" ? (
     <label class="flag">
       <input type="checkbox" name={`field-${name}`} value="yes" defaultChecked={value === "yes"} />
       {label}
@@ -182,10 +197,11 @@ const Input = ({ field: { name, label, kind, value, hint } }: { readonly field: 
   ) : (
     <label>
       {label}
-      <input name={`field-${name}`} defaultValue={value} {...INPUTS[kind]} />
+      <input name={`field-${name}`} defaultValue={value} min={min} max={max} {...INPUTS[kind]} />
       {hint !== undefined && <small class="soft">{hint}</small>}
     </label>
   );
+}
 
 interface ButtonProps {
   readonly label: string;

@@ -1,8 +1,8 @@
 /** Actions on locks. */
-import type { Holder, WireForm, WireResultOf } from "holdfast-protocol";
+import { type Holder, LIMITS, type WireForm, type WireResultOf } from "holdfast-protocol";
 import { may } from "../access.js";
-import { connectAs, hf } from "../connection.js";
-import { asText, durationText, shown, type Text } from "../words.js";
+import { hf } from "../connection.js";
+import { durationText, shown, type Text } from "../words.js";
 import { type Action, named, type Said } from "./action.js";
 
 type Rule = WireResultOf<"lock.inspect">["rule"];
@@ -20,8 +20,8 @@ export interface Grant {
   readonly force?: boolean | undefined;
 }
 
-/** How long the dialog waits for a break to complete. */
-const SOON_MS = 1_500;
+/** The gap between two checks for a pending break. */
+const CHECK_EVERY_MS = 300;
 
 export const mayBreak = (name: Text): boolean => may(["break", "write"], name);
 
@@ -84,19 +84,40 @@ export function breakLock(grant: Grant): Action {
   };
 }
 
-async function takeAway({ name, key, owner }: Grant, { by, why, values }: Said): Promise<string> {
-  const client = connectAs(by);
+/**
+ * A break with a grace period gets its response only when the grant has ended, which can take a
+ * day. Until then, only the grant itself shows that the cluster has stored the break.
+ */
+async function takeAway({ key, owner }: Grant, { by, why, values }: Said): Promise<string> {
   const force = values["force"] === "yes";
-  const ended = client
-    .lock(asText(name))
-    .break({ key: key as string, reason: why, force })
-    .then(() => true);
-  const late = new Promise<false>(resolve => setTimeout(() => resolve(false), SOON_MS));
-  // The break completes even if the web UI stops waiting for it.
-  void ended.catch(() => {}).then(() => client.close());
-  return (await Promise.race([ended, late]))
-    ? `${owner} no longer holds the lock.`
-    : `${owner} will lose the lock when the grace period is over.`;
+  const stop = new AbortController();
+  const { signal } = stop;
+  const ended = hf()
+    .call("lock.break", { key, force, ...named(by, why) }, { signal })
+    .then(({ broken }) =>
+      broken
+        ? `${owner} no longer holds the lock.`
+        : `${owner} released or lost this grant before the break took effect.`,
+    );
+  if (force) return ended;
+  const pending = graceOfBreak(key, signal).then(
+    ms => `${owner} was asked to release the lock, and loses it within ${durationText(ms)}.`,
+  );
+  // A stored break takes effect even if nobody waits for its response.
+  return Promise.race([ended, pending]).finally(() => stop.abort());
+}
+
+/** Waits until a break of the grant is pending, and returns the rest of its grace period. */
+async function graceOfBreak(key: Text, signal: AbortSignal): Promise<number> {
+  for (;;) {
+    await new Promise(resolve => setTimeout(resolve, CHECK_EVERY_MS));
+    signal.throwIfAborted();
+    // A failed check says nothing about the break, whose own call reports the outcome.
+    const grant = await hf()
+      .call("lock.check", { key }, { signal })
+      .catch(() => null);
+    if (grant?.asked?.breaks === true) return grant.asked.graceMs;
+  }
 }
 
 export const configureLock = (name: Text, rule: Rule): Action => ({
@@ -110,6 +131,7 @@ export const configureLock = (name: Text, rule: Rule): Action => ({
       label: "Lock delay, in seconds",
       kind: "number",
       value: String((rule.lockDelayMs ?? 0) / 1000),
+      range: [0, LIMITS.lockDelayMaxMs / 1000],
       hint: "How long the lock stays unavailable after its holder's lease expires.",
     },
     {
@@ -117,6 +139,7 @@ export const configureLock = (name: Text, rule: Rule): Action => ({
       label: "Maximum hold time, in seconds",
       kind: "number",
       value: String((rule.maxHoldMs ?? 0) / 1000),
+      range: [0, LIMITS.holdMaxMs / 1000],
       hint: "Use 0 for no limit.",
     },
   ],

@@ -1,5 +1,5 @@
 /** Actions on work queues. */
-import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
+import { LIMITS, type WireParamsOf, type WireResultOf } from "holdfast-protocol";
 import { may } from "../access.js";
 import { codeOf, hf } from "../connection.js";
 import { asText, countText, shown, type Text } from "../words.js";
@@ -9,6 +9,9 @@ type Queue = WireResultOf<"queue.inspect">;
 type Item = WireResultOf<"queue.items">["items"][number];
 
 const PAGE = 500;
+/** The upper bounds of `maxAttempts` and `maxClaimed` in the protocol's schemas. */
+const MAX_ATTEMPTS = 1_000;
+export const MAX_CLAIMED = 1_000_000;
 
 export const mayConfigure = (name: Text): boolean => may(["configure"], name);
 /** Retrying and deleting items requires `write`. */
@@ -78,11 +81,12 @@ export const requeue = (name: Text, id?: number): Action => ({
     "Items will fail again unless the cause of the failure has been fixed.",
   ],
   verb: "Retry",
+  isBatched: id === undefined,
   run: async () => {
     const count = await hf()
       .queue(asText(name))
       .requeue(id === undefined ? "dead" : [id]);
-    return `Requeued ${itemsText(count)}.`;
+    return `Requeued ${itemsText(count)}.${count === 0 ? ` ${SKIPS_HELD_KEYS}` : ""}`;
   },
 });
 
@@ -166,6 +170,14 @@ function chosenText(chosen: Chosen): string {
   return which + partText(chosen);
 }
 
+/** Explains why an action has changed fewer items than the user had selected. */
+function skippedText({ ids, state }: Chosen, changed: number, otherReason = ""): string {
+  const skipped = (ids?.length ?? 0) - changed;
+  if (skipped <= 0) return "";
+  const were = skipped === 1 ? "was" : "were";
+  return ` Skipped ${itemsText(skipped)} that ${were} no longer ${state}${otherReason}.`;
+}
+
 const UNFAILED: Field = {
   name: "unfailed",
   label: "Also release the items that have not failed, such as reminders and returned items",
@@ -193,6 +205,7 @@ export function retryItems(chosen: Chosen): Action {
     ],
     fields: isMixed ? [UNFAILED] : [],
     verb: "Retry",
+    isBatched: ids?.length !== 1,
     run: async ({ values }) => {
       const count = await inBatches(
         chosen,
@@ -200,7 +213,8 @@ export function retryItems(chosen: Chosen): Action {
         isMixed && !values[UNFAILED.name],
       );
       chosen.onDone?.();
-      return `Requeued ${itemsText(count)}.`;
+      const otherReason = state === "dead" ? ", or whose dedupe key another item has taken" : "";
+      return `Requeued ${itemsText(count)}.${skippedText(chosen, count, otherReason)}`;
     },
   };
 }
@@ -222,6 +236,7 @@ export const deleteItems = (chosen: Chosen): Action => ({
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
+  isBatched: chosen.ids === null,
   run: async ({ by, why }) => {
     const { ids } = chosen;
     const { name, state, ...part } = filterOf(chosen);
@@ -235,7 +250,7 @@ export const deleteItems = (chosen: Chosen): Action => ({
             .purge(state, { ...part, by, reason: why })
         : inBatches(chosen, purge));
     chosen.onDone?.();
-    return `Deleted ${itemsText(count)}.`;
+    return `Deleted ${itemsText(count)}.${skippedText(chosen, count)}`;
   },
 });
 
@@ -250,18 +265,19 @@ export const deleteGroup = (name: string, group: string, known: number): Action 
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
+  isBatched: true,
   run: async ({ by, why }) => {
     const count = await hf().queue(name).purge("all", { group, by, reason: why });
     return `Deleted ${itemsText(count)}.`;
   },
 });
 
-const number = (name: string, label: string, value: number, hint?: string): Field => ({
+const seconds = (name: string, label: string, ms: number): Field => ({
   name,
-  label,
+  label: `${label}, in seconds`,
   kind: "number",
-  value: String(value),
-  ...(hint === undefined ? {} : { hint }),
+  value: String(ms / 1000),
+  range: [0, LIMITS.queueDelayMaxMs / 1000],
 });
 
 export const configureQueue = ({ name, settings }: Queue): Action => ({
@@ -270,15 +286,24 @@ export const configureQueue = ({ name, settings }: Queue): Action => ({
   effects: ["The settings apply immediately, including to items already in the queue."],
   verb: "Save",
   fields: [
-    number(
-      "maxAttempts",
-      "Maximum attempts",
-      settings.maxAttempts,
-      "An item is marked as dead after this many failures.",
-    ),
-    number("retryMs", "Initial retry delay, in seconds", settings.retryMs / 1000),
-    number("retryMaxMs", "Maximum retry delay, in seconds", settings.retryMaxMs / 1000),
-    number("maxClaimed", "Maximum items in progress", settings.maxClaimed, "Use 0 for no limit."),
+    {
+      name: "maxAttempts",
+      label: "Maximum attempts",
+      kind: "count",
+      value: String(settings.maxAttempts),
+      range: [1, MAX_ATTEMPTS],
+      hint: "An item is marked as dead after this many failures.",
+    },
+    seconds("retryMs", "Initial retry delay", settings.retryMs),
+    seconds("retryMaxMs", "Maximum retry delay", settings.retryMaxMs),
+    {
+      name: "maxClaimed",
+      label: "Maximum items in progress",
+      kind: "count",
+      value: String(settings.maxClaimed),
+      range: [0, MAX_CLAIMED],
+      hint: "Use 0 for no limit.",
+    },
     {
       name: "blockOnDead",
       label: "A dead item blocks its group",
@@ -287,7 +312,7 @@ export const configureQueue = ({ name, settings }: Queue): Action => ({
     },
   ],
   run: async ({ values }) => {
-    const count = (field: string): number => Math.round(Number(values[field]));
+    const count = (field: string): number => Number(values[field]);
     const ms = (field: string): number => Math.round(Number(values[field]) * 1000);
     await hf().call("queue.configure", {
       name,

@@ -1,26 +1,34 @@
 /** Actions on the tenants of a work queue. */
+import { LIMITS } from "holdfast-protocol";
 import { codeOf, hf } from "../connection.js";
 import type { Limits, Tenant, TenantListing } from "../tenant-text.js";
 import { countText, shown } from "../words.js";
 import type { Action, Field, Said } from "./action.js";
-import { extentOfPart, noneLeft } from "./queue-actions.js";
+import { extentOfPart, MAX_CLAIMED, noneLeft } from "./queue-actions.js";
 
 const COUNTS = [
-  ["maxClaimed", "Maximum items in progress"],
-  ["maxItems", "Maximum items, including dead items"],
-  ["rateLimit", "Maximum claims per rate window"],
+  ["maxClaimed", "Maximum items in progress", MAX_CLAIMED],
+  ["maxItems", "Maximum items, including dead items", LIMITS.queueItems],
+  ["rateLimit", "Maximum claims per rate window", LIMITS.queueRateLimit],
 ] as const;
 /** The node's limit on the items of one change. */
 const BATCH = 1_000;
 
 const limitFields = (limits: Limits): Field[] => [
   ...COUNTS.map(
-    ([name, label]): Field => ({ name, label, kind: "limit", value: String(limits[name] ?? "") }),
+    ([name, label, max]): Field => ({
+      name,
+      label,
+      kind: "limit",
+      value: String(limits[name] ?? ""),
+      range: [0, max],
+    }),
   ),
   {
     name: "window",
     label: "Rate window, in seconds",
-    kind: "seconds",
+    kind: "number",
+    range: [0.001, LIMITS.queueDelayMaxMs / 1000],
     value: String((limits.rateWindowMs ?? 60_000) / 1000),
     hint: "Applies only if the field above contains a limit.",
   },
@@ -157,6 +165,7 @@ export const deleteTenant = (
   verb: "Delete",
   reason: "wanted",
   isDangerous: true,
+  isBatched: true,
   run: async ({ by, why }) => {
     // All pages are listed first, because a deletion can make the queue forget the label.
     const listed = await idsOf(name, tenant);
