@@ -5,10 +5,18 @@ import { useEffect, useRef } from "preact/hooks";
 import { access } from "./access.js";
 import { isUnlocked, proposed, setUnlocked } from "./actions/action.js";
 import { ActionDialog } from "./actions/dialog.js";
-import { hasLeader, knowMembers, logins, needsLogin, others, trouble } from "./connection.js";
+import {
+  hasLeader,
+  knowMembers,
+  logins,
+  needsLogin,
+  nodeRoot,
+  others,
+  trouble,
+} from "./connection.js";
 import { useRead } from "./live.js";
 import { Login } from "./login.js";
-import { isInNamespace, NAMESPACE, PATH, TO_ROOT } from "./namespace.js";
+import { isInNamespace, NAMESPACE, PATH } from "./namespace.js";
 import { Link, NamespaceLine, notice, UserText } from "./parts.js";
 import { LISTS, type List, listOf, OVERVIEW, place } from "./route.js";
 import { Search } from "./search.js";
@@ -114,7 +122,7 @@ const Lists = ({ view }: { readonly view: string }) => (
         {LABELS[list]}
       </Link>
     ))}
-    <a href={`${TO_ROOT}docs/`}>Manual</a>
+    <a href={`${nodeRoot.value}docs/`}>Manual</a>
   </nav>
 );
 

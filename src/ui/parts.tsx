@@ -3,9 +3,9 @@
 import { signal } from "@preact/signals";
 import { type ComponentChildren, createContext } from "preact";
 import { useContext } from "preact/hooks";
-import { ENDPOINT } from "./connection.js";
+import { ENDPOINT, nodeRoot } from "./connection.js";
 import { lastError, nowMs, type Reading } from "./live.js";
-import { isInNamespace, NAMESPACE, PATH, TO_ROOT } from "./namespace.js";
+import { isInNamespace, NAMESPACE, PATH } from "./namespace.js";
 import { go, type Place, thing, urlOf } from "./route.js";
 import { durationText, shown, type Text } from "./words.js";
 
@@ -127,8 +127,9 @@ async function copy(text: string): Promise<void> {
   field.value = text;
   document.body.append(field);
   field.select();
-  document.execCommand("copy");
+  const isCopied = document.execCommand("copy");
   field.remove();
+  if (!isCopied) throw new Error("the browser has rejected the command");
 }
 
 export const NamespaceLine = () =>
@@ -137,7 +138,7 @@ export const NamespaceLine = () =>
       <span>
         Namespace <strong class="name">{NAMESPACE}</strong>
       </span>
-      <a class="underlined" href={`${TO_ROOT}ui`}>
+      <a class="underlined" href={`${nodeRoot.value}ui`}>
         Whole cluster
       </a>
     </p>

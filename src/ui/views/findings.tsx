@@ -8,8 +8,9 @@ import { type Finding, isOfCluster, mayMute, mute, unmute } from "../actions/dia
 import { ActionButton } from "../actions/dialog.js";
 import { askToYield, breakLock, type Grant, mayBreak } from "../actions/lock-actions.js";
 import { mayConfigure, mayWork, requeue, resumeQueue } from "../actions/queue-actions.js";
+import { nodeRoot } from "../connection.js";
 import { withJobTimes } from "../job-times.js";
-import { isInNamespace, TO_ROOT } from "../namespace.js";
+import { isInNamespace } from "../namespace.js";
 import { Command, Description, Link, Named, Rest, UserText } from "../parts.js";
 import { listOf, thing } from "../route.js";
 import { FailureOutput, runActionOf, TimeList } from "./job-finding.js";
@@ -110,7 +111,7 @@ export const Explanation = ({ kind, code }: Pick<Finding, "kind" | "code">) => (
   <p class="soft">
     <a
       class="underlined"
-      href={`${TO_ROOT}${findingPage({ kind, code })}`}
+      href={`${nodeRoot.value}${findingPage({ kind, code })}`}
       target="_blank"
       rel="noreferrer"
     >
@@ -123,7 +124,7 @@ export const Explanation = ({ kind, code }: Pick<Finding, "kind" | "code">) => (
 const WholeCluster = () => (
   <p>
     This finding concerns all namespaces. Before you act on it, open the{" "}
-    <a class="underlined" href={`${TO_ROOT}ui`}>
+    <a class="underlined" href={`${nodeRoot.value}ui`}>
       whole cluster
     </a>
     .
