@@ -59,12 +59,47 @@ test("a selection stays when a worker claims its item, and deletes nothing else"
   await click(checkbox(first));
   const [item] = await hf.queue("claimed").claim();
   await leaves(checkbox(first));
+  await shows(".unlisted", `Selected, but no longer ready: item ${first}`);
   await press("Delete 1 selected…");
   await shows("dialog", `This affects only item ${first}.`);
-  await confirmDeletion("Deleted 0 items.");
+  await confirmDeletion("Deleted 0 items. Skipped 1 item that was no longer waiting.");
   expect(await hf.queue("claimed").inspect()).toMatchObject({ ready: 2, claimed: 1 });
   await shows(".tabbed", "Delete all waiting items…");
   await item?.ack();
+});
+
+test("the default tab says where items are selected", async () => {
+  await push("hint", 1);
+  await open("?queue=hint");
+  await shows(".tabbed", "open the tab of their state");
+});
+
+test("after a deletion of selected items, the focus is not on the button for all items", async () => {
+  const [first = 0] = await push("focus", 3);
+  await open("?queue=focus&tab=ready");
+  await click(checkbox(first));
+  await shows(".tabbed", "Delete 1 selected…");
+  await page.evaluate('document.querySelector(".tabbed button.danger").focus()');
+  await hit("Enter");
+  await confirmDeletion("Deleted 1 item.");
+  await page.until("the focus in the view", 'document.activeElement.closest("main") !== null');
+  expect(await page.evaluate("document.activeElement.tagName")).toBe("MAIN");
+});
+
+test("a retry says why a selected item stays dead", async () => {
+  const queue = hf.queue("taken");
+  const options = { dedupeKey: "doc", dedupeMode: "untilFinished" } as const;
+  const { id } = await queue.push("old", options);
+  await (await queue.claim())[0]?.nack({ outcome: "dead" });
+  await queue.push("new", options);
+  await open("?queue=taken&tab=dead");
+  await click(checkbox(id));
+  await press("Retry 1 selected…");
+  await press("Retry", "dialog");
+  await shows(
+    ".toast",
+    "Requeued 0 items. Skipped 1 item that was no longer dead, or whose dedupe",
+  );
 });
 
 test("a selection outlasts its page and its table, until it is used or cleared", async () => {
@@ -74,6 +109,8 @@ test("a selection outlasts its page and its table, until it is used or cleared",
   await click(checkbox(newest));
   await press("Next");
   await click(checkbox(oldest));
+  await shows(".unlisted", "on another page or no longer delayed");
+  expect(await page.evaluate(text(".unlisted"))).toMatch(new RegExp(`: item ${newest}$`));
   await click(`.tabs a[href$="tab=ready"]`);
   await shows(".tabbed h2", "ready");
   expect(await page.evaluate(text(".tabbed"))).not.toContain("selection");

@@ -174,6 +174,8 @@ interface Props {
   readonly count?: number;
   readonly group?: string;
   readonly tenant?: string;
+  /** Shown above the items, to users who may change items. */
+  readonly hint?: string;
 }
 
 /**
@@ -193,6 +195,27 @@ function chosenOf({ name, group, tenant, ...props }: Props, ids: readonly number
   return count > 0 || tenant ? { name, group, tenant, state, ids: null, count } : null;
 }
 
+interface UnlistedProps {
+  readonly name: string;
+  readonly ids: readonly number[];
+  readonly state: Item["state"];
+  readonly hasPages: boolean;
+}
+
+/** Names the selected items that have no row, because the buttons still count them. */
+const Unlisted = ({ name, ids, state, hasPages }: UnlistedProps) =>
+  ids.length === 0 ? null : (
+    <p class="warn unlisted">
+      Selected, but {hasPages && "on another page or "}no longer {ITEM_STATES[state]}:{" "}
+      {ids.length === 1 ? "item" : "items"}
+      {ids.map((id, at) => (
+        <span key={id}>
+          {at > 0 && ","} <ItemLink name={name} id={id} />
+        </span>
+      ))}
+    </p>
+  );
+
 interface Position {
   readonly isNewest: boolean;
   /** The start of each page after the first. */
@@ -200,7 +223,7 @@ interface Position {
 }
 
 export function Items(props: Props) {
-  const { title, count: _, ...filter } = props;
+  const { title, count: _, hint, ...filter } = props;
   // These states contain the failures, of which the latest matter most.
   const first = { isNewest: props.state === "dead" || props.state === "delayed", pages: [] };
   // The browser's history keeps the position, so that the user can return from an item.
@@ -240,12 +263,22 @@ export function Items(props: Props) {
           Clear selection
         </button>
       )}
-      {chosen !== null && <Bulk chosen={{ ...chosen, onDone: clear }} />}
+      {/* The key replaces the buttons, or the focus would pass from "selected" to "all". */}
+      {chosen !== null && <Bulk key={ids.length > 0} chosen={{ ...chosen, onDone: clear }} />}
     </div>
   );
   const start = cursor === undefined ? { afterId: items.at(-1)?.id ?? 0 } : { cursor };
   return (
     <Card title={title} aside={tools}>
+      {hint !== undefined && items.length > 0 && mayWork(props.name) && <p class="soft">{hint}</p>}
+      {reading.result !== null && props.state !== undefined && (
+        <Unlisted
+          ids={ids.filter(id => !items.some(item => item.id === id))}
+          name={props.name}
+          state={props.state}
+          hasPages={more || pages.length > 0}
+        />
+      )}
       <Shown of={reading}>
         {() =>
           items.length === 0 ? (

@@ -16,6 +16,9 @@ type Queue = WireResultOf<"queue.inspect">;
 /** The height of the box, the tabs and a first row. */
 const VISIBLE_PIXELS = 320;
 
+const HOW_TO_SELECT =
+  "To select items for a retry or a deletion, open the tab of their state. Items in progress cannot be selected.";
+
 interface Props {
   readonly name: string;
   readonly queue: Queue;
@@ -47,7 +50,7 @@ function Panel({ name, queue, tab }: Props & { readonly tab: QueueTab }) {
     case "priorities":
       return <Levels queue={queue} />;
     case "all":
-      return <Items title="All items" name={name} />;
+      return <Items title="All items" name={name} hint={HOW_TO_SELECT} />;
     default: {
       const title = `Items: ${ITEM_STATES[tab]}`;
       return <Items key={tab} title={title} name={name} state={tab} count={queue[tab]} />;
