@@ -15,6 +15,21 @@ const WEIGHTS = [
 ];
 
 /**
+ * The page that a node sends for an unknown address; see src/api/http/manual.ts.
+ * @type {import("./pages.js").Page}
+ */
+const NOT_FOUND = {
+  path: "",
+  address: "not-found.html",
+  title: "Page not found",
+  html: `<h1>Page not found</h1>
+<p>The manual has no page at this address. Search the manual, or start at the <a href="index.html">table of contents</a>.</p>
+`,
+  headings: [],
+  passages: [],
+};
+
+/**
  * Returns the script, and the licences of the libraries in it.
  * @param {string} root
  * @returns {Promise<[address: string, content: string | Uint8Array][]>}
@@ -70,7 +85,7 @@ export async function buildSite(root, { hasWebUi }) {
   files.set("icon.svg", read("src/ui/icon.svg"));
   files.set("passages.json", JSON.stringify(passages));
   for (const path of images) files.set(addressOf(path), readFileSync(join(root, path)));
-  for (const page of pages) {
+  for (const page of hasWebUi ? [...pages, NOT_FOUND] : pages) {
     if (files.has(page.address)) throw new Error(`two pages have the address ${page.address}`);
     files.set(page.address, layOut(page, site));
   }

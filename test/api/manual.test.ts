@@ -222,6 +222,29 @@ test.each([
   expect(status).toBe(404);
 });
 
+describe("an unknown address", () => {
+  const visit = (path: string) => node.ask("GET", `/${path}`, { headers: { accept: "text/html" } });
+
+  test.each(["docs/qeues", "docs/guides/", "docs/Guides/a/b.html?x=/y"])(
+    "such as %s shows a browser a page whose links work",
+    async path => {
+      const { status, headers, text } = await visit(path);
+      expect([status, headers["content-type"]]).toEqual([404, "text/html; charset=utf-8"]);
+      expect(headers["content-security-policy"]).toContain("default-src 'none'");
+      expect(text).toContain("<h1>Page not found</h1>");
+      for (const [, href = ""] of text.matchAll(/ (?:href|src)="([^"#][^"]*)"/g))
+        expect(await exists(new URL(href, PREFIX + path).href.replace(PREFIX, "")), href).toBe(
+          true,
+        );
+    },
+  );
+
+  test("is an error in JSON for a program, and in a very deep folder", async () => {
+    for (const { json } of [await answerTo("docs/qeues"), await visit(`docs/${"a/".repeat(17)}`)])
+      expect(json.error.code).toBe("NOT_FOUND");
+  });
+});
+
 test("a node that was built without the manual names the remedy", async () => {
   const spies = (["has", "send"] as const).map(name =>
     vi.spyOn(BuiltFiles.prototype, name).mockReturnValue(false),

@@ -47,6 +47,17 @@ const policy = (origins: readonly string[]): string =>
     "require-trusted-types-for 'script'",
   ].join("; ");
 
+function describe(reply: FastifyReply, file: string, origins: readonly string[]): void {
+  void reply
+    .header("content-type", TYPES[file.replace(/.*\./, "")] ?? "text/plain; charset=utf-8")
+    // The browser must revalidate, because the node may have been upgraded.
+    .header("cache-control", "no-cache")
+    .header("x-content-type-options", "nosniff")
+    // Send no referrer, because the web UI's URLs contain lock names.
+    .header("referrer-policy", "no-referrer")
+    .header("content-security-policy", policy(origins));
+}
+
 export class BuiltFiles {
   readonly #read = new Map<string, Packed>();
 
@@ -58,15 +69,8 @@ export class BuiltFiles {
     const packed = this.#get(file);
     if (packed === null) return false;
     const { headers } = reply.request;
-    void reply
-      .header("content-type", TYPES[file.replace(/.*\./, "")] ?? "text/plain; charset=utf-8")
-      // The browser must revalidate, because the node may have been upgraded.
-      .header("cache-control", "no-cache")
-      .header("etag", packed.etag)
-      .header("x-content-type-options", "nosniff")
-      // Send no referrer, because the web UI's URLs contain lock names.
-      .header("referrer-policy", "no-referrer")
-      .header("content-security-policy", policy(origins));
+    describe(reply, file, origins);
+    void reply.header("etag", packed.etag);
     addVary(reply, "accept-encoding");
     // A proxy that recompresses the file marks its tag as weak.
     if (headers["if-none-match"]?.includes(packed.etag)) void reply.code(304).send();
@@ -76,6 +80,16 @@ export class BuiltFiles {
       packed.plain ??= gunzipSync(packed.gzip);
       void reply.send(packed.plain);
     }
+    return true;
+  }
+
+  /** Like `send`, but sends the file's text with status 404, after `edit` has changed it. */
+  sendAsNotFound(reply: FastifyReply, file: string, edit: (text: string) => string): boolean {
+    const packed = this.#get(file);
+    if (packed === null) return false;
+    packed.plain ??= gunzipSync(packed.gzip);
+    describe(reply, file, []);
+    void reply.code(404).send(edit(packed.plain.toString()));
     return true;
   }
 
