@@ -379,6 +379,22 @@ describe("the OpenAPI document", () => {
     expect(JSON.stringify(json)).not.toContain("x-holdfast");
   });
 
+  test("offers the path of a namespace, and only that path if it is fetched there", async () => {
+    const at = async (path: string) => (await node.ask("GET", `${path}/v1/openapi.json`)).json;
+    for (const path of ["/ns/staging/billing", "/ns/other"]) {
+      const { servers, paths } = await at(path);
+      expect(servers).toMatchObject([{ url: path }]);
+      const others = Object.keys(paths).filter(one => !one.startsWith("/v1/"));
+      for (const one of others) expect((await node.ask("GET", path + one)).status, one).toBe(200);
+    }
+    const { servers, paths } = await at("");
+    expect(servers).toMatchObject([
+      { url: "/" },
+      { url: "/ns/{namespace}", variables: { namespace: { default: "example" } } },
+    ]);
+    expect(paths).toHaveProperty(["/metrics"]);
+  });
+
   test("offers an Idempotency-Key where responses are stored, which those of member changes are not", async () => {
     const { json } = await node.ask("GET", "/v1/openapi.json");
     const keyed = OPERATION_NAMES.filter(name => {

@@ -2,7 +2,13 @@
  * Generates the OpenAPI 3.1 document from the operations' schemas and the error table. Other
  * routes, such as the key resources, are described by hand in resource-paths.ts.
  */
-import { ERRORS, OPERATION_NAMES, OPERATION_TABLE, type OperationName } from "holdfast-protocol";
+import {
+  ERRORS,
+  NAMESPACE_PATH,
+  OPERATION_NAMES,
+  OPERATION_TABLE,
+  type OperationName,
+} from "holdfast-protocol";
 import { OPERATIONS } from "holdfast-protocol/schemas";
 import { errorResponses, idempotencyKey, keepsAnswers, requestNumber } from "./error-responses.js";
 import { checksLease, knownLeaseHeader } from "./known-lease.js";
@@ -13,9 +19,46 @@ import { jsonSchema, SchemaComponents } from "./schema-document.js";
 
 type Json = Record<string, unknown>;
 
-/** Builds the document, which is about 200 KiB of JSON. The result is not cached. */
-export function openApi(version: string): Json {
+const IN_NAMESPACE =
+  "All keys and names are relative to the namespace. `kv.compact`, `role.grant` and " +
+  "`role.revoke` fail there, and `/metrics` does not exist.";
+
+const NAMESPACE_VARIABLE = {
+  default: "example",
+  description: "One or more segments, such as `staging/billing`. Do not encode the slashes.",
+};
+
+/** Tools use the first server, so a document that was fetched in a namespace lists no other. */
+const serversOf = (namespacePath: string): Json[] =>
+  namespacePath === ""
+    ? [
+        { url: "/", description: "The whole cluster." },
+        {
+          url: `${NAMESPACE_PATH}{namespace}`,
+          description: IN_NAMESPACE,
+          variables: { namespace: NAMESPACE_VARIABLE },
+        },
+      ]
+    : [{ url: namespacePath, description: IN_NAMESPACE }];
+
+/**
+ * Returns a function that returns the document's text for a path such as `/ns/billing`, or for "".
+ * All namespaces share one cached text, because any client can choose any namespace.
+ */
+export function openApiTexts(version: string): (namespacePath: string) => string {
+  const texts = new Map<boolean, string>();
+  return namespacePath => {
+    const isInNamespace = namespacePath !== "";
+    const text = texts.get(isInNamespace) ?? JSON.stringify(openApi(version, isInNamespace));
+    texts.set(isInNamespace, text);
+    return `${text.slice(0, -1)},"servers":${JSON.stringify(serversOf(namespacePath))}}`;
+  };
+}
+
+/** Builds the document without its servers. It is about 200 KiB of JSON, and is not cached. */
+export function openApi(version: string, isInNamespace = false): Json {
   const paths: Record<string, Json> = resourcePaths();
+  if (isInNamespace) delete paths["/metrics"];
   const components = new SchemaComponents();
   // A shared type is named after the first operation that uses it. `kv.txn` shares types with other
   // operations, and is processed last so that those types are not named after `kv.txn`.

@@ -5,7 +5,8 @@ import { PROTOCOL_VERSION } from "holdfast-protocol";
 import { formatNodeId } from "../../base/ids.js";
 import type { ApiContext } from "../context.js";
 import { IS_STANDBY } from "../websocket/standby-rule.js";
-import { openApi } from "./openapi.js";
+import { openApiTexts } from "./openapi.js";
+import { namespacePathOf } from "./path.js";
 import { sendFailure, sendJson } from "./unary-calls.js";
 
 /** If a read takes longer than this, the node counts as unhealthy. */
@@ -56,7 +57,7 @@ export function addProbes(app: FastifyInstance, context: ApiContext): void {
 }
 
 export function addService(app: FastifyInstance, context: ApiContext, etcdVersion: string): void {
-  let document: string | null = null;
+  const documentAt = openApiTexts(context.version);
   const get = getOn(app);
   addProbes(app, context);
   get("/version", (_request, reply) => {
@@ -74,8 +75,8 @@ export function addService(app: FastifyInstance, context: ApiContext, etcdVersio
       etcdcluster: etcdVersion,
     });
   });
-  get("/v1/openapi.json", (_request, reply) => {
-    document ??= JSON.stringify(openApi(context.version));
+  get("/v1/openapi.json", (request, reply) => {
+    const document = documentAt(namespacePathOf(request.originalUrl));
     void reply.header("content-type", "application/json; charset=utf-8").send(document);
   });
 }
