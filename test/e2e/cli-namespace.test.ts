@@ -154,12 +154,22 @@ test("a notifier names its namespace, and finds its permissions under full names
 });
 
 // This test comes last, because the cluster stays in its quiet time.
-test("recovery shows the sequences of all namespaces, and a command that sets them", async () => {
-  await post("sequence/next", { name: "Other/orders" });
+test("recovery shows only names that the same endpoints accept, and counts the others", async () => {
+  for (const name of ["Books/invoices", "Books-old/orders"]) await post("sequence/next", { name });
   await restoreQuietly(cluster);
   await post("recovery/update", { holdSequences: true });
-  const { code, out, err } = await within("Team/ci-7")("recovery", "release-sequences");
-  expect(code).toBe(1);
-  expect(out).toMatch(/^Other\/orders /m);
-  expect(err).toContain(`--after-restore --endpoints ${root()},`);
+  const run = within("Books");
+  const { out } = await run("recovery", "status");
+  expect(out).toMatch(/^invoices +2 +\d+ +yes$/m);
+  expect(out).not.toMatch(/Books\/invoices|orders/);
+  const outside = `holdfast recovery status --endpoints ${root()} lists`;
+  expect(out).toContain(outside);
+  expect(out.replace(/\s+/g, " ")).toContain(`--after-restore --endpoints ${urlOf("Books")}.`);
+
+  await run("seq", "invoices", "--set", "50", "--after-restore");
+  const status = JSON.parse((await run("recovery", "status", "--json")).out);
+  expect(status.sequences).toMatchObject([{ name: "invoices", nextNumber: 50 }]);
+  expect(status.sequencesOutside).toBeGreaterThan(0);
+  const refused = await run("recovery", "release-sequences");
+  expect(refused).toMatchObject({ code: 1, out: "", err: expect.stringContaining(outside) });
 });

@@ -9,7 +9,7 @@ import {
   type WireResultOf,
 } from "holdfast-protocol";
 import { type CommonOptions, type Context, withContext } from "../frame/context.js";
-import { namespaceOf, rootOf, rootOption } from "../frame/endpoints.js";
+import { endpointsOption, namespaceOf, prefixOf, rootOf, rootOption } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { table, terminalColumns, textOf } from "../frame/output/table.js";
 import { wrap } from "../frame/output/terminal.js";
@@ -29,8 +29,13 @@ const NEVER_RESTORED = "the cluster has no record of a restore";
 
 const paragraph = (text: string): string => wrap(text, terminalColumns());
 
+/** A context whose client uses full names, even if the endpoints select a namespace. */
 interface WholeCluster extends Context {
-  /** The option that suggested commands need in order to accept full names. Often empty. */
+  /** The start of the full names in the endpoints' namespace. Empty outside a namespace. */
+  readonly prefix: string;
+  /** The option that keeps a suggested command in the namespace. Empty outside a namespace. */
+  readonly own: string;
+  /** The option that takes a suggested command out of the namespace. Often empty. */
   readonly root: string;
 }
 
@@ -43,12 +48,23 @@ function onWholeCluster(
   const outside = namespace === "" ? options : { ...options, endpoints: rootOf(options.endpoints) };
   return withContext(outside, context => {
     if (namespace !== "")
-      context.say(
-        `recovery applies to the whole cluster, not only to the namespace ${namespace}, and shows full names`,
-      );
-    return act({ ...context, root: rootOption(options) });
+      context.say(`recovery applies to the whole cluster, not only to the namespace ${namespace}`);
+    const own = namespace === "" ? "" : endpointsOption(options);
+    return act({ ...context, prefix: prefixOf(options.endpoints), own, root: rootOption(options) });
   });
 }
+
+/**
+ * Returns the namespace's own objects, with relative names. A full name must never be shown in a
+ * namespace, because a command with the same endpoints would add the prefix again.
+ */
+const within = <Named extends { readonly name: string | Uint8Array }>(
+  prefix: string,
+  all: readonly Named[],
+): Named[] =>
+  all
+    .filter(({ name }) => Buffer.from(name).toString().startsWith(prefix))
+    .map(one => ({ ...one, name: one.name.slice(prefix.length) }));
 
 const audited = ({ reason }: UpdateOptions) => ({
   by: defaultAsker(),
@@ -79,11 +95,15 @@ const quietText = ({ quietForMs }: Restore): string =>
 
 const SET = "holdfast seq NAME --set NUMBER --after-restore";
 
-const holdAdvice = (root: string): string =>
+const holdAdvice = ({ own }: WholeCluster): string =>
   "Sequences are held. Set each sequence that your programs use, even if it is not listed, to one " +
   "more than the highest number that your application has stored: " +
-  `${SET}${root}. Then, or if you use no sequences, run holdfast recovery release-sequences. Until then, ` +
-  "queue items and runs that need a number fail, and can use up their attempts.";
+  `${SET}${own}. Then, or if you use no sequences, run holdfast recovery release-sequences` +
+  (own === "" ? "" : ", but only once the sequences of all other namespaces are set too") +
+  ". Until then, queue items and runs that need a number fail, and can use up their attempts.";
+
+const outsideText = (count: number, root: string): string =>
+  `holdfast recovery status${root} lists ${plural(count, "sequence")} outside this namespace`;
 
 const heldQueuesText = (count: number, root: string): string =>
   `the workers of ${plural(count, "queue")} with keepDeadMs have not run since the restore, so ` +
@@ -91,20 +111,24 @@ const heldQueuesText = (count: number, root: string): string =>
   "none, run release-sequences with --force; to let them run first, find the queues with holdfast " +
   `why${root}, and configure them with --keep-dead forever`;
 
-async function showStatus({ client, json, print, printJson, root }: WholeCluster): Promise<number> {
+async function showStatus(context: WholeCluster): Promise<number> {
+  const { client, json, print, printJson, prefix, root } = context;
   const { restore } = await client.call("recovery.get", {});
   const isRecovering = restore !== undefined && (restore.holdsSequences || restore.quietForMs > 0);
-  const sequences = isRecovering ? await unusedSequences(client) : [];
-  if (json) printJson({ restore, sequences });
+  const all = isRecovering ? await unusedSequences(client) : [];
+  const sequences = within(prefix, all);
+  const sequencesOutside = all.length - sequences.length;
+  if (json) printJson({ restore, sequences, ...(prefix === "" ? {} : { sequencesOutside }) });
   else if (restore === undefined) print(NEVER_RESTORED);
   else {
     const parts = [paragraph(`${restoreText(restore)} ${quietText(restore)}`)];
-    if (restore.holdsSequences) parts.push(paragraph(holdAdvice(root)));
+    if (restore.holdsSequences) parts.push(paragraph(holdAdvice(context)));
     else if (isRecovering && restore.jumpingSequences !== undefined)
       parts.push(paragraph(jumpText(restore.jumpingSequences)));
     if (restore.heldQueues !== undefined)
       parts.push(paragraph(`Note that ${heldQueuesText(restore.heldQueues, root)}.`));
     if (sequences.length > 0) parts.push(sequenceTable(sequences));
+    if (sequencesOutside > 0) parts.push(`${outsideText(sequencesOutside, root)}.`);
     print(parts.join("\n\n"));
   }
   return EXIT.done;
@@ -162,11 +186,12 @@ function holdSequences(): Command {
     "reason to record in the audit log",
   );
   return action<UpdateOptions>(command, (_, options) =>
-    onWholeCluster(options, async ({ client, json, print, printJson, say, root }) => {
+    onWholeCluster(options, async context => {
+      const { client, json, print, printJson, say } = context;
       const params = { holdSequences: true, ...audited(options) };
       const { restore } = await client.call("recovery.update", params);
       if (json) printJson({ restore });
-      else if (restore?.holdsSequences === true) print(paragraph(holdAdvice(root)));
+      else if (restore?.holdsSequences === true) print(paragraph(holdAdvice(context)));
       else say(restore === undefined ? NEVER_RESTORED : "the quiet time has ended");
       return restore?.holdsSequences === true ? EXIT.done : EXIT.negative;
     }),
@@ -180,17 +205,17 @@ Afterwards, a sequence that the cluster does not know starts at 1, so first set
 every sequence that was created after the backup.`;
 
 /** Returns why the hold should not end yet, or null. */
-async function objectionToRelease({
-  client,
-  json,
-  print,
-  root,
-}: WholeCluster): Promise<string | null> {
-  const held = (await unusedSequences(client)).filter(isHeld);
+async function objectionToRelease(context: WholeCluster): Promise<string | null> {
+  const { client, json, print, prefix, own, root } = context;
+  const all = (await unusedSequences(client)).filter(isHeld);
+  const held = within(prefix, all);
+  // --force would also release the sequences that this namespace does not list.
+  if (all.length > held.length)
+    return `${outsideText(all.length - held.length, root)} that must still be set`;
   if (held.length > 0) {
     if (!json) print(sequenceTable(held));
     return (
-      `${plural(held.length, "sequence")} must still be set; use ${SET}${root}, ` +
+      `${plural(held.length, "sequence")} must still be set; use ${SET}${own}, ` +
       "or --force to continue at the numbers under NEXT"
     );
   }
@@ -205,7 +230,7 @@ async function objectionToRelease({
 }
 
 /** The cluster cannot tell why an item has failed, so every queue with dead items is listed. */
-async function deadItemsText({ client, root }: WholeCluster): Promise<string> {
+async function deadItemsText({ client, prefix, own, root }: WholeCluster): Promise<string> {
   const queues = await allPages(
     async place => {
       const { queues: items, more } = await client.call("queue.list", place);
@@ -213,12 +238,17 @@ async function deadItemsText({ client, root }: WholeCluster): Promise<string> {
     },
     ({ name }) => name,
   );
-  const rows = queues.flatMap(({ name, dead }) => (dead > 0 ? [[textOf(name), String(dead)]] : []));
-  if (rows.length === 0) return "";
+  const all = queues.filter(({ dead }) => dead > 0);
+  const rows = within(prefix, all).map(({ name, dead }) => [textOf(name), String(dead)]);
+  const outside =
+    all.length === rows.length
+      ? ""
+      : `\n\nQueues outside this namespace contain dead items; see holdfast queue list${root}.`;
+  if (rows.length === 0) return outside;
   const advice =
     "These queues contain dead items, which may have failed because of the hold. Check their " +
-    `errors with holdfast queue items QUEUE${root} --dead, and then use holdfast queue requeue${root}.`;
-  return `\n\n${paragraph(advice)}\n\n${table(["QUEUE", "DEAD"], rows)}`;
+    `errors with holdfast queue items QUEUE${own} --dead, and then use holdfast queue requeue${own}.`;
+  return `\n\n${paragraph(advice)}\n\n${table(["QUEUE", "DEAD"], rows)}${outside}`;
 }
 
 async function release(client: Client, options: UpdateOptions): Promise<void> {
