@@ -2,7 +2,6 @@
 
 import { useEffect, useState } from "preact/hooks";
 import { access } from "../access.js";
-import { logins } from "../connection.js";
 import { Modal } from "../modal.js";
 import { isInNamespace } from "../namespace.js";
 import { notify, Shown } from "../parts.js";
@@ -72,17 +71,14 @@ function Form({ action }: { readonly action: Action }) {
     setBusy(true);
     setFailure(null);
     const values = Object.fromEntries(fields.map(({ name }) => [name, text(`field-${name}`)]));
-    // The outcome can contain names that the next user must not see.
-    const login = logins.value;
     try {
       const next = await action.run({ by, why: text("why"), values });
-      if (typeof next === "string" && login === logins.value) notify(next);
+      if (typeof next === "string") notify(next);
       // The user may have closed the dialog in the meantime.
       if (proposed.value === action) proposed.value = typeof next === "string" ? null : next;
     } catch (error) {
       if (form.isConnected) setFailure({ action, error });
-      else if (login === logins.value)
-        lateFailures.value = [...lateFailures.value, { action, error }];
+      else lateFailures.value = [...lateFailures.value, { action, error }];
       setBusy(false);
     }
   };

@@ -46,6 +46,7 @@ export const FailureText = ({ failure }: { readonly failure: Failure }) => (
 /** The failures that arrived after their dialogs had closed. They stay until they are dismissed. */
 export const lateFailures = signal<readonly Failure[]>([]);
 
+// The failures contain names that the next user must not see.
 logins.subscribe(() => {
   lateFailures.value = [];
 });
