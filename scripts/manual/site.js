@@ -23,7 +23,8 @@ const NOT_FOUND = {
   address: "not-found.html",
   title: "Page not found",
   html: `<h1>Page not found</h1>
-<p>The manual has no page at this address. Search the manual, or start at the <a href="index.html">table of contents</a>.</p>
+<p>The manual has no page at this address. Search the manual, or start at the
+<a href="index.html">table of contents</a>.</p>
 `,
   headings: [],
   passages: [],
