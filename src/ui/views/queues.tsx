@@ -2,10 +2,10 @@
 
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { type Reading, useRead } from "../live.js";
-import { HERE } from "../namespace.js";
 import { Age, Empty, Named, Shown } from "../parts.js";
+import type { ListPlace } from "../route.js";
 import { countText, numberText, shown } from "../words.js";
-import { ListHead, More } from "./list.js";
+import { emptyText, ListHead, NamePager, rangeOf } from "./list.js";
 
 type Queues = WireResultOf<"queue.list">["queues"];
 
@@ -74,23 +74,20 @@ export const QueueTable = ({ queues }: { readonly queues: Queues }) => (
   </table>
 );
 
-export function QueuesView({ search }: { readonly search: string }) {
-  const reading = useQueues({ limit: 200, ...(search === "" ? {} : { prefix: search }) });
+export function QueuesView(at: ListPlace) {
+  const reading = useQueues({ limit: 200, ...rangeOf(at) });
   return (
     <>
-      <ListHead view="queues" title="Queues" search={search} filter="Filter by prefix" />
+      <ListHead view="queues" title="Queues" search={at.search} filter="Filter by prefix" />
       <div class="card">
         <Shown of={reading}>
-          {({ queues, more }) =>
-            queues.length === 0 ? (
-              <Empty>{search === "" ? `There are no queues${HERE}.` : "No matching queues."}</Empty>
-            ) : (
-              <>
-                <QueueTable queues={queues} />
-                <More more={more} />
-              </>
-            )
-          }
+          {({ queues, more, next }) => (
+            <>
+              {queues.length > 0 && <QueueTable queues={queues} />}
+              {queues.length === 0 && !more && <Empty>{emptyText(at, "queues")}</Empty>}
+              <NamePager at={at} next={more ? (next ?? queues.at(-1)?.name) : undefined} />
+            </>
+          )}
         </Shown>
       </div>
     </>
