@@ -111,6 +111,24 @@ describe("a lock whose holder loses", () => {
     expect(machine.counters().keys).toBe(0);
   });
 
+  test.each(LOSSES)("%s keeps a lengthened lease's lock for one more TTL", (_what, loss) => {
+    const world = enforced();
+    const ana = world.user("ana");
+    world.as(ana, acquire("a/1", "1"));
+    world.as(ana, { kind: "lease.lengthen", lease: "1", ttlMs: 10 * MINUTE });
+    world.as(ROOT, acquire("a/1", "2"));
+    world.change(loss);
+    world.pass(5 * MINUTE);
+    // Neither a restored permission nor another loss changes the break.
+    world.change(permit("a/", "lock"));
+    world.change(permit("q/", "read"));
+    world.pass(6 * MINUTE - 1);
+    const [holder] = inspectLock(world.machine.state, "a/1", 1).holders;
+    expect(holder).toMatchObject({ lease: "1", asked: { breaks: true } });
+    world.pass(2);
+    expect(world.held("a/1")).toEqual(["2"]);
+  });
+
   test.each(LOSSES)("%s ends a minute later, and the next gets it", (_what, loss, why) => {
     const world = enforced();
     const ana = world.user("ana");

@@ -350,7 +350,7 @@ export const SINCE = {
   extendNeverShortens: 13,
   /** A lock request's private lease acquires no other lock, run, item or share. */
   unsharedPrivateLeases: 13,
-  /** `lease.lengthen` raises a lease's TTL, and a break of its grants waits for the new TTL. */
+  /** `lease.lengthen` raises a lease's TTL, and a break or a revocation waits for the new TTL. */
   lengthenedLeases: 13,
   /** The key of etcd's lock recipe cannot be created in the quiet time. */
   quietEtcdLocks: 13,

@@ -9,6 +9,9 @@
  *
  * Without this grace period, one wrong command could break all the locks of a fleet. The user's
  * workers leave their partition sets immediately, because their waits are cancelled.
+ *
+ * The holder of a lengthened lease gets no notice, and relies on the TTL of its last renewal. After
+ * the minute, its lock is therefore broken with that TTL as a further grace period.
  */
 
 import { missingPermission } from "../core/access/held-permissions.js";
@@ -16,7 +19,7 @@ import { FROM_START, REVOKED_BY, type Revocation } from "../core/access/revocati
 import { NEED } from "../core/access/verbs.js";
 import { isActiveRequest } from "../core/kv/record.js";
 import { removeInSteps } from "../core/kv/remove.js";
-import { forgetNotice, giveNotice } from "../core/lock/yield-and-break.js";
+import { forgetNotice, giveNotice, scheduleBreak } from "../core/lock/yield-and-break.js";
 import { leaveForbiddenSets } from "../features/partitions/leave.js";
 import { fail } from "../features/queues/changes.js";
 import { endClaimLease } from "../features/queues/due.js";
@@ -99,11 +102,17 @@ function* checkLocks(
     const names = multiLockKeys.length === 0 ? [record.request.name] : state.namesOf(multiLockKeys);
     const why = missingPermission(state, lease, NEED.lock, names);
     const { granted } = record.request;
+    const holder = state.leases.get(lease);
+    const isLengthened = granted && holder?.isLengthened === true;
+    if (isLengthened && record.request.extra.asked?.breaks === true) continue;
     if (why === null) {
       if (granted && !isAsking) forgetNotice(state, record, REVOKED_BY);
     } else if (granted && isAsking) {
       state.applying.spend(WORK.endedKey);
       giveNotice(state, record, { by: REVOKED_BY, why }, endMs);
+    } else if (isLengthened) {
+      state.applying.spend(WORK.endedKey);
+      scheduleBreak(state, record, holder.ttlMs, { by: REVOKED_BY, why }, null);
     } else {
       // Removing the request usually ends a lease as well.
       state.applying.spend(2 * WORK.endedKey);

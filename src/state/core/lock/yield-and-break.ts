@@ -186,13 +186,14 @@ export function applyBreak(
 /**
  * Schedules a break. If a break is already pending, the break with the earlier deadline is kept,
  * including the name of the client that requested that break. Only the first stop of a run keeps
- * its name and reason in any case. A stop is not rejected when the state is full.
+ * its name and reason in any case. Without a `purpose`, a full state rejects nothing.
  */
 export function scheduleBreak(
   state: ReplicatedState,
   record: ActiveRequest,
   afterMs: number,
   notice: Pick<Asked, "by" | "why" | "stop">,
+  purpose: "cleanup" | null = notice.stop === true ? null : "cleanup",
 ): CommandResult {
   const { key, request } = record;
   const { extra } = request;
@@ -210,7 +211,7 @@ export function scheduleBreak(
     const to = isNamed ? asked.to : (extra.asked?.to ?? "");
     return { ...extra, deadlineMs: endsMs, asked: { ...asked, to } };
   };
-  const full = updateAll(state, [record], update, notice.stop === true ? null : "cleanup");
+  const full = updateAll(state, [record], update, purpose);
   if (full !== null) return full;
   for (const part of requestsOf(state, record))
     indexDeadline(state, state.kv.get(part.key) ?? part, endsMs);
