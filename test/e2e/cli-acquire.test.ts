@@ -110,6 +110,25 @@ test("a grant that cannot be printed is released", async () => {
   expect(await inspect("unread")).toMatchObject({ holderCount: 0 });
 });
 
+test("a waiter whose shell has been killed does not keep the lock", async () => {
+  const first = await acquire("orphan");
+  const script = '"$0" "$1" acquire orphan --ttl 1h > /dev/null & wait';
+  const command = ["sh", "-c", script, process.execPath, PROGRAM];
+  const shell = new Holdfast([], { command, endpoints: root() });
+  await shell.said(/in the queue/);
+  shell.signal("SIGKILL");
+  await run("release", first);
+  await shell.said(/has exited, so the lock is released/);
+  await until("the lock is free", async () => (await inspect("orphan")).holderCount === 0);
+});
+
+test("a short TTL is lengthened too, so its holder is not taken for dead", async () => {
+  await run("acquire", "short", "--ttl", "15s");
+  const { holders } = await inspect("short");
+  expect(holders).toMatchObject([{ ttlMs: 15_000 }]);
+  expect(holders).not.toHaveProperty("0.aliveMs");
+});
+
 test("an expired grant is useless", async () => {
   const expired = await acquire("brief", "--ttl", "2s");
   await post("lock/acquire", { name: "brief", ttlMs: 600_000, waitMs: 30_000 });

@@ -34,6 +34,8 @@ After a failure or a signal, the command releases the lock.`;
 
 const NO_COMMAND = "acquire runs no command; use holdfast lock NAME -- CMD";
 
+const PARENT_PID = process.ppid;
+
 /** Fails before the wait if the cluster cannot lengthen leases. The probe changes nothing. */
 async function checkSupport({ client, signal, timeoutMs }: Acquisition): Promise<void> {
   const probe = { lease: randomInt(1, 2 ** 48).toString(16), ttlMs: LIMITS.ttlMinMs };
@@ -67,6 +69,11 @@ export async function handOver(acquisition: Acquisition, held: Held, options: Ac
   const { lease } = await client.call("lock.check", { key: held.key }, { signal });
   const grant = { name: held.name, token: held.token, lease };
   try {
+    // A runner may cancel a pipeline by killing only its shell, and a write to a file would succeed.
+    if (process.ppid !== PARENT_PID) {
+      announce("failed", "the process that started acquire has exited, so the lock is released");
+      return EXIT.notWritten;
+    }
     const ttlMs = await lengthenGrant(client, grant, options.ttl, signal);
     const word = grantWord(grant);
     signal.throwIfAborted();
@@ -116,7 +123,8 @@ async function acquire(names: readonly string[], options: AcquireOptions): Promi
       });
     },
     {
-      ttlMs: Math.min(options.ttl, DEFAULT_TTL_MS),
+      // Only a lease whose TTL has been raised counts as lengthened, and may be silent.
+      ttlMs: Math.max(LIMITS.ttlMinMs, Math.min(options.ttl - 1, DEFAULT_TTL_MS)),
       owner: options.owner ?? defaultOwner(),
       patienceMs: timeoutMs,
       callWithinMs: options.timeout ?? PATIENCE_MS,
