@@ -37,7 +37,7 @@ import type { Gate } from "./gate/gate.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
 import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
-import { boundaryFailure } from "./proposals/old-format-boundary.js";
+import { BEHIND, boundaryFailure } from "./proposals/old-format-boundary.js";
 import { callerOf, type Proposer } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
@@ -208,8 +208,7 @@ export class Kernel extends KernelParts {
       return this.#notYet(newer, newerOption(command, BASE_ENTRY_FORMAT) === null);
     const caller = callerOf(proposer) ?? UNKNOWN;
     const namespace = this.#namespaceFor(command, identity, proposer);
-    if (typeof namespace === "object")
-      return this.#rejectUnlessAnswered(command, identity, proposer, namespace);
+    if (typeof namespace === "object") return this.#rejectLater(command, identity, proposer);
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
     const origin: Mutable<Origin> = caller.user === 0 ? { boot, number } : { boot, number, caller };
@@ -270,18 +269,18 @@ export class Kernel extends KernelParts {
   }
 
   /**
-   * Rejects a command, unless it is the retry of a request that another node has accepted. Only a
-   * command that has no further effect is proposed this late, so writes keep their order.
+   * Rejects a command once this node's state is current, because the command may be the retry of a
+   * request that another node has accepted. Only a command that has no further effect is proposed
+   * this late, so writes keep their order.
    */
-  #rejectUnlessAnswered(
-    command: Command,
-    identity: RequestIdentity | null,
-    proposer: Proposer,
-    failure: Failure,
-  ): null {
+  #rejectLater(command: Command, identity: RequestIdentity | null, proposer: Proposer): null {
     const run = (): void => {
-      const isAnswered = this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity);
-      const refused = isAnswered ? this.propose(command, identity, proposer) : failure;
+      const verdict = this.#namespaceFor(command, identity, proposer);
+      const refused = this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity)
+        ? this.propose(command, identity, proposer)
+        : typeof verdict === "object"
+          ? verdict
+          : BEHIND;
       if (refused !== null) proposer.failed(refused);
     };
     this.reads.read({ run, fail: error => proposer.failed(error) });

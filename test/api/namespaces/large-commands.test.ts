@@ -1,7 +1,8 @@
 /** A request that fits into a frame can become a command that does not fit into a log entry. */
 import { LIMITS } from "holdfast-protocol";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { SHARED_LIMITS } from "../../../src/base/limits.js";
+import { Proposals } from "../../../src/replica/kernel/proposals/proposals.js";
 import { Cluster } from "../../replica/cluster.js";
 import { Caller } from "./programs.js";
 
@@ -39,4 +40,14 @@ test("commands that share an entry leave room for their lengths", () => {
   const longest = Math.max(...s.logs.committed.map(({ payload }) => payload.length));
   expect(longest).toBeGreaterThan(950);
   expect(longest).toBeLessThanOrEqual(1_000);
+});
+
+test("the leader fails such a command from a follower that does not check its size", () => {
+  const s = new Cluster(3);
+  const admission = vi.spyOn(Proposals.prototype, "admissionFailure").mockReturnValue(null);
+  onTestFinished(() => admission.mockRestore());
+  const caller = new Caller(s, "n".repeat(100), {}, 2);
+  const { error } = caller.call("kv.txn", { success: puts(128, 32_700) });
+  expect(error).toMatchObject({ code: "INVALID_PARAMETER" });
+  expect(caller.call("kv.put", { key: "k0", value: "" }).ok.created).toBe(true);
 });

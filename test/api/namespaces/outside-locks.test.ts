@@ -230,6 +230,20 @@ test("a deletion with locks ends the locks inside, and counts the requests that 
   }
 });
 
+test("before finalizing, a follower that lags asks for a retry if its refusal is out of date", () => {
+  const { s, root, inside } = world(MixedCluster.upgraded());
+  inside.call("kv.delete", ALL);
+  s.loop.advance(FORMAT_AGREEMENT_MS);
+  s.log(2).lagging = true;
+  root.call("kv.put", { key: "a/b/1700000000000", value: "" });
+  const response = inside.send("kv.txn", { success: [{ delete: { key: "1700000000000" } }] });
+  s.loop.advance(40);
+  s.log(2).lagging = false;
+  s.log(2).catchUp();
+  s.loop.advance(40);
+  expect(response().error).toMatchObject({ code: "UNAVAILABLE" });
+});
+
 test("an acknowledgement does not overwrite a request outside", () => {
   const { root, inside } = world();
   const { key, expectUntouched } = hold(root, "lock");

@@ -13,8 +13,10 @@
  *
  * In this file, a break is any command that can impose a deadline on a holder (`imposesDeadline`).
  */
+
 import { assert } from "../../../base/assert.js";
 import type { LogIndex, Term } from "../../../base/ids.js";
+import { SHARED_LIMITS } from "../../../base/limits.js";
 import { Ring } from "../../../base/ring.js";
 import type { AppendRefusal, ReplicatedLog } from "../../../log/port/index.js";
 import type { CommandHead, EntryBuilder } from "../../../state/index.js";
@@ -55,7 +57,9 @@ interface UncommittedEntry {
  */
 const FULL_BYTES = 512 * 1024;
 /** An upper bound of an entry's header, which can still grow, and of one command's length prefix. */
-export const FRAMING_BYTES = 32;
+const FRAMING_BYTES = 32;
+/** A command can be larger than its request, because it has full names and both ends of each range. */
+export const MAX_COMMAND_BYTES = SHARED_LIMITS.maxEntryBytes - FRAMING_BYTES;
 /**
  * Entries are not held back if their commands are larger than this on average. The overhead of
  * another entry is small compared with such commands.

@@ -7,9 +7,11 @@
  * at startup. So is a large request while the leader's snapshot is far behind, together with all
  * later requests. Requests that arrive after the node has lost leadership are rejected.
  */
+
 import { assert } from "../../../base/assert.js";
 import { Reader, Writer } from "../../../base/codec.js";
 import type { NodeId, Term } from "../../../base/ids.js";
+import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { Bytes } from "../../../base/ports.js";
 import { Ring } from "../../../base/ring.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../../log/port/index.js";
@@ -18,8 +20,11 @@ import type { FlushScheduler } from "../../host/turns/flush-scheduler.js";
 import type { NodeTime } from "../clock/time.js";
 import type { ReplicaLimits } from "../limits.js";
 import { decodeOrNull, RPC } from "../rpc/wire.js";
-import type { BatchSource, EntryBatcher } from "./entry-batcher.js";
+import { type BatchSource, type EntryBatcher, MAX_COMMAND_BYTES } from "./entry-batcher.js";
 import { readStreamHead, TAKEN, writeTaken } from "./streams.js";
+
+/** A command begins with its origin, which has at most this size. */
+const ORIGIN_BYTES = 14;
 
 type Answer = (bytes: Uint8Array) => void;
 
@@ -232,7 +237,10 @@ export class ForwardingServer {
   #take(term: Term, session: Session, batch: Batch, from: Reader): boolean {
     const items = from.items("propose.commands", this.#limits.maxPendingProposals);
     for (let i = 0; i < items; i++) {
-      const command = from.array("propose.command", this.#limits.maxEntryBytes);
+      const sent = from.array("propose.command", SHARED_LIMITS.maxAskBytes);
+      // A node of 0.12.0 forwards a command that fits into no entry, and resends it until it is in
+      // the log. Every node rejects a command that is cut off, and its origin reports the error.
+      const command = sent.length > MAX_COMMAND_BYTES ? sent.subarray(0, ORIGIN_BYTES) : sent;
       if (!this.#batcher.add(term, command, batch)) {
         batch.refuse();
         return true;

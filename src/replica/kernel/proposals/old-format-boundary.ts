@@ -11,10 +11,10 @@ import {
 import type { Failure } from "../../coordinator/index.js";
 import { failureOf } from "../results/refusals.js";
 
-const BEHIND: Failure = {
+export const BEHIND: Failure = {
   code: "UNAVAILABLE",
   message:
-    "this node has not reached the revision in the key or token; nothing was done, so it is safe to retry",
+    "this node has not applied the key or token that the request names; nothing was done, so it is safe to retry",
 };
 
 /** Returns null if the command may be proposed, or "undecided" if only the log could tell. */

@@ -17,7 +17,6 @@
 import { assert } from "../../../base/assert.js";
 import { allowingForElection } from "../../../base/election-timing.js";
 import { formatNodeId, type NodeId, type Term } from "../../../base/ids.js";
-import { SHARED_LIMITS } from "../../../base/limits.js";
 import type { Bytes } from "../../../base/ports.js";
 import type { AppendRefusal, Leadership, ReplicatedLog } from "../../../log/port/index.js";
 import type { CommandResult } from "../../../state/index.js";
@@ -35,15 +34,9 @@ import {
   shuttingDown,
   unavailable,
 } from "../results/failure.js";
-import { type BatchSource, type EntryBatcher, FRAMING_BYTES } from "./entry-batcher.js";
+import { type BatchSource, type EntryBatcher, MAX_COMMAND_BYTES } from "./entry-batcher.js";
 import { ForwardingClient, type ForwardingOutcome } from "./forwarding-client.js";
 import { callerOf, Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
-
-/**
- * A command must fit into one log entry with the entry's header. It can be larger than its request,
- * because it has full names and both ends of each range.
- */
-const MAX_COMMAND_BYTES = SHARED_LIMITS.maxEntryBytes - FRAMING_BYTES;
 
 const NO_BYTES = new Uint8Array(0);
 const WITHOUT_ANSWER: readonly string[] = ["REQUEST_EXPIRED", "REQUESTS_FULL", "IDEMPOTENCY_FULL"];
