@@ -97,9 +97,12 @@ async function revoke(token: string): Promise<void> {
   for (const endMs = Date.now() + REVOKE_MS; Date.now() < endMs; ) {
     // Each attempt uses a new client, because the web UI may have failed over in the meantime.
     const client = connectWith({ token });
-    const code = await client.call("auth.logout", {}).then(() => "", codeOf);
+    const isRevoked = await client.call("auth.logout", {}).then(
+      () => true,
+      error => codeOf(error) === "NOT_AUTHENTICATED",
+    );
     void client.close();
-    if (!["UNAVAILABLE", "NO_QUORUM", "OUTCOME_UNKNOWN"].includes(code)) break;
+    if (isRevoked) break;
     await new Promise(resolve => setTimeout(resolve, AGAIN_MS));
   }
   revoking.value--;

@@ -373,8 +373,19 @@ test("with access control it requires a login and offers only permitted actions"
     return (await fetch(`${node.url}/v1/lock/inspect`, request)).status;
   };
   expect(await statusWith(session)).toBe(200);
+  // The node rejects the first revocation, whose operation is misspelt on its way.
+  await page.evaluate(`{
+    const { send } = WebSocket.prototype;
+    WebSocket.prototype.send = function (frame) {
+      const at = window.hasFailed ? -1 : String.fromCharCode(...frame).indexOf("auth.logout");
+      window.hasFailed ||= at >= 0;
+      send.call(this, at < 0 ? frame : frame.with(at, 0x78));
+    };
+  };
+  undefined`);
   await press("Log out");
   await until("the session is revoked", async () => (await statusWith(session)) === 401);
+  expect(await page.evaluate("window.hasFailed")).toBe(true);
   await press("Use a token");
   await type("[name=token]", token);
   await press("Log in");
