@@ -6,7 +6,7 @@ import { encodingProblem } from "./argument-encoding.js";
 import { split } from "./command-line.js";
 import { CLUSTER, commandsFor, OTHERS } from "./command-table.js";
 import { withUsageCode } from "./frame/program.js";
-import { endWithOutput } from "./frame/reader.js";
+import { detectShortWrites, endWithOutput } from "./frame/reader.js";
 
 const version = (): string =>
   buildVersion(readFileSync(new URL("../../package.json", import.meta.url), "utf8"));
@@ -42,6 +42,7 @@ async function program(name: string, afterDashes: readonly string[]): Promise<Co
 }
 
 export async function run(argv: readonly string[]): Promise<void> {
+  detectShortWrites();
   process.stdout.on("error", endWithOutput);
   // A closed stderr must not crash this process, because CMD may be running.
   process.stderr.on("error", () => {});
