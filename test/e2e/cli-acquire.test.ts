@@ -200,13 +200,26 @@ describe("in a changed cluster", () => {
   });
 
   test("the guide's deployment works with access control in a namespace", async () => {
-    for (const user of ["root", "ci"]) await post("user/add", { user, password: "correct horse" });
-    await post("role/add", { role: "ci" });
+    const users = ["root", "ci", "operator"];
+    for (const user of users) await post("user/add", { user, password: "correct horse" });
+    for (const role of ["ci", "operator"]) await post("role/add", { role });
+    await post("role/grant", { role: "operator", verbs: ["break"], prefix: "prod/" });
     await post("role/grant", { role: "ci", verbs: ["lock"], prefix: "prod/deploy/" });
     await post("role/grant", { role: "ci", verbs: ["read", "write"], prefix: "prod/deployed/" });
-    for (const user of ["root", "ci"]) await post("user/grant", { user, role: user });
+    for (const user of users) await post("user/grant", { user, role: user });
     const { token } = await post("token/create", { user: "ci" });
     expect(await post("auth/configure", { mode: "on" })).not.toHaveProperty("error");
     await deploy(`${root()}/ns/prod`, { HOLDFAST_AUTH_TOKEN: token });
+
+    const as = (user: string, ...args: string[]) =>
+      start(...args, "--user", user, "--password", "correct horse");
+    await as("root", "put", "prod/deploy/cas", "v").ended;
+    expect((await as("ci", "why", "prod/deploy/cas").ended).out).toMatch(
+      /No lock(?!.*never used)/s,
+    );
+    await as("ci", "acquire", "prod/deploy/stuck", "--ttl", "1h").ended;
+    await as("operator", "break", "prod/deploy/stuck", "--reason", "x").said(
+      /at most (60 min|1 h)/,
+    );
   });
 });

@@ -69,7 +69,7 @@ export async function handOver(acquisition: Acquisition, held: Held, options: Ac
   const { lease } = await client.call("lock.check", { key: held.key }, { signal });
   const grant = { name: held.name, token: held.token, lease };
   try {
-    // A runner may cancel a pipeline by killing only its shell, and a write to a file would succeed.
+    // A runner may kill only the pipeline's shell, after which a write to a file still succeeds.
     if (process.ppid !== PARENT_PID) {
       announce("failed", "the process that started acquire has exited, so the lock is released");
       return EXIT.notWritten;

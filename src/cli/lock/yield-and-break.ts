@@ -189,11 +189,9 @@ function meant({ name, holders }: LockInfo, { token, key }: Which): Holder | nul
 }
 
 /** Prints what the command is waiting for, and the maximum duration of the wait. */
-async function announceWait({ client, say }: Context, holder: Holder): Promise<void> {
-  const { lease } = holder;
-  const { ttlMs } = lease === undefined ? {} : await client.leases.get(lease);
+function announceWait({ say }: Context, holder: Holder): void {
   const mostMs = Math.min(
-    Math.min(ttlMs ?? Number.POSITIVE_INFINITY, LIMITS.graceMaxMs),
+    Math.min(holder.ttlMs ?? Number.POSITIVE_INFINITY, LIMITS.graceMaxMs),
     holder.endsInMs ?? Number.POSITIVE_INFINITY,
   );
   const held = formatDuration(holder.sinceMs);
@@ -252,7 +250,7 @@ async function breakGrant(context: Context, name: string, options: BreakOptions)
   const run = holder === null ? null : runOf(name);
   if (run !== null) await adviseOfJob(context, run.job, "can start a broken run again");
   if (holder?.cannotBeNotified === true) context.say(NOT_NOTIFIED);
-  if (holder !== null && !isInLockDelay(holder) && !force) await announceWait(context, holder);
+  if (holder !== null && !isInLockDelay(holder) && !force) announceWait(context, holder);
   const which = key === undefined ? { token: token ?? 0 } : { key };
   await lock.break({ ...which, reason, force });
   const { recent } = await lock.inspect();

@@ -82,6 +82,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
       ? waitsItself(moment, blockers[0])
       : null;
   const relatedKeys = withRemainingTtls(findRelatedKeys(machine.state, name, sees), lastKeepAlives);
+  const mayHaveKeys = relatedKeys !== undefined || !sees({ kind: "key", name });
   const said = [
     quietForMs === 0
       ? ""
@@ -101,7 +102,7 @@ export function explain(core: ExplainSources, question: Question): Explained {
     worst?.code === "wait-long" ? "" : nestedReaderText(machine.state, moment, name),
     relatedKeys === undefined ? "" : keysText(moment.bytes, name, relatedKeys, uses.length > 0),
     exhausted === undefined ? "" : `${exhausted.summary} Run holdfast why for the cause.`,
-    uses.length === 0 ? unusedText(moment, similar, relatedKeys !== undefined) : "",
+    uses.length === 0 ? unusedText(moment, similar, mayHaveKeys) : "",
   ];
   // An action in progress takes precedence over the lock that the holder is waiting for.
   const first = worst?.pending === undefined ? chain?.command : undefined;
@@ -242,10 +243,14 @@ function nestedReaderText(state: ReadonlyState, moment: Moment, name: string): s
   return facts.holder?.request.mode === "shared" ? ownWaitText(state, moment, facts) : "";
 }
 
-function unusedText({ bytes }: Moment, similar: Explained["similar"], hasKeys: boolean): string {
+function unusedText(
+  { bytes }: Moment,
+  similar: Explained["similar"],
+  mayHaveKeys: boolean,
+): string {
   const names = similar.map(({ kind, name }) => `${shownText(bytes, name)} (${kind})`).join(", ");
   const alike = names === "" ? "" : ` Similar names: ${names}.`;
-  const never = hasKeys
+  const never = mayHaveKeys
     ? ""
     : " The name was never used, or was last used too long ago to be remembered.";
   return `No lock, election, queue, job or partition set has this name.${never}${alike}`;
