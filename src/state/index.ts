@@ -11,6 +11,7 @@ export { leaseCharge, recordCharge } from "./core/budget/size.js";
 export { hasStoredResponse } from "./core/dedup/read.js";
 export type * from "./core/kv/command-types.js";
 export type * from "./core/kv/declarations.js";
+export { isDirectory } from "./core/kv/directory.js";
 export type { KeyspaceView } from "./core/kv/keyspace-stream.js";
 export type { ClaimRef, PushedItem, QueueStep } from "./core/kv/queue-step-codec.js";
 export * from "./core/kv/read.js";

@@ -42,7 +42,6 @@ test("etcd's Txn rejects a put after a delete", async () => {
 test.each([
   ["kv/delete", { key: "a", locks: false }, "locks: false requires a prefix"],
   ["kv/txn", { success: [{ delete: { key: "a", locks: false } }] }, "requires a prefix"],
-  ["kv/range", { markLocks: true, revision: 1 }, "markLocks or revision"],
   [
     "kv/txn",
     { compare: [{ key: "a", target: "Value", op: "=", value: "1" }] },

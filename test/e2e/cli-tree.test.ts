@@ -121,6 +121,11 @@ describe("export", () => {
     expect(await stored("çopy/")).toEqual(await stored("bytes/"));
   });
 
+  test("fails if the file takes only a part of the last write", async () => {
+    await put("short/k", "v".repeat(20_000));
+    expect(await sh("ulimit -f 8; holdfast export short > short.json || echo $?")).toBe("6\n");
+  });
+
   test("streams 100,000 keys in a heap of 64 MiB, and large values in 32 MiB", async () => {
     for (const [count, length, heapMiB] of [
       [100_000, 100, 64],
@@ -222,8 +227,31 @@ describe("import", () => {
     expect(await (await v2("v2-copy/empty")).json()).toMatchObject({ node: { dir: true } });
     expect((await load({ "live/b": "1" }, ["/v2"])).code).toBe(4);
     expect((await load({ b: "1" }, ["/v2/live"])).code).toBe(4);
+    expect((await load({ b: "1" }, ["/v2/live/below"])).code).toBe(4);
     await load({ z: "1" }, ["/v2", "--prune"]);
     expect(await values("/v2/")).toEqual({ "/v2/live/": "", "/v2/live/a": "1", "/v2/z": "1" });
+  });
+
+  test("and export spare a lock in its delay, but not the keys below a key with a TTL", async () => {
+    await put("delay/web/", "alive", { ttlMs: 600_000 });
+    await put("delay/web/port", "80");
+    await client.call("lock.configure", { name: "delay/l", lockDelayMs: 60_000 });
+    await client.call("lock.acquire", { name: "delay/l", ttlMs: 1_000 });
+    const key = (await records("delay/l/"))[0]?.key;
+    await until("the delay", async () => (await records("delay/l/"))[0]?.lease === undefined);
+    expect(JSON.parse((await run("export", "delay")).out)).toEqual({ "web/port": "80" });
+    await load({ "web/host": "a" }, ["delay", "--prune"]);
+    expect(await values("delay/")).toEqual({
+      [String(key)]: "",
+      "delay/web/": "alive",
+      "delay/web/host": "a",
+    });
+  });
+
+  test("checks the lease of a grant", async () => {
+    const [token] = (await run("acquire", "guard", "--ttl", "1h")).out.split(".");
+    const { code } = await load({ k: "v" }, ["guarded", "--held-by", `${token}.1.guard`]);
+    expect([code, await values("guarded/")]).toEqual([1, {}]);
   });
 
   test.each(["created", "updated", "deleted"])(

@@ -52,24 +52,25 @@ export async function planImport(
   const missing = new Map(values);
   const puts: KeyChange[] = [];
   const deletes: KeyChange[] = [];
-  const leasedKeys = new Set<Bytes>();
-  let [unchanged, extra] = [0, 0];
-  for await (const { key, value: before, modRevision, isLeased } of stored) {
+  const expiring = new Set<Bytes>();
+  let [unchanged, extra, leased] = [0, 0, 0];
+  for await (const { key, value: before, modRevision, isLeased, expiresBelow } of stored) {
     const after = values.get(key);
     missing.delete(key);
     if (isLeased && after !== undefined) throw leasedError(shownKey(directory, key));
-    if (isLeased) leasedKeys.add(key);
+    if (expiresBelow) expiring.add(key);
+    if (isLeased) leased += 1;
     else if (after === before) unchanged += 1;
     else if (after !== undefined) puts.push({ kind: "update", key, modRevision, before, after });
     else if (prune) deletes.push({ kind: "delete", key, modRevision, before });
     else extra += 1;
   }
   for (const [key, after] of missing) {
-    if (isBelow(leasedKeys, key)) throw leasedError(shownKey(directory, key));
+    if (isBelow(expiring, key)) throw leasedError(shownKey(directory, key));
     puts.push({ kind: "create", key, modRevision: 0, after });
   }
   puts.sort((a, b) => (a.key < b.key ? -1 : 1));
-  return { changes: puts.concat(deletes), unchanged, extra, leased: leasedKeys.size };
+  return { changes: puts.concat(deletes), unchanged, extra, leased };
 }
 
 /** Quotes the lines, so that white space is visible and no value can control the terminal. */

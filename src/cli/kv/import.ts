@@ -7,7 +7,7 @@ import { prefixOf } from "../frame/endpoints.js";
 import { EXIT } from "../frame/output/exit-codes.js";
 import { printable } from "../frame/output/table.js";
 import { action, clusterCommand } from "../frame/program.js";
-import { type GuardOptions, guardFrom, withHeldBy } from "./guards.js";
+import { confirmGrant, type GuardOptions, guardFrom, withHeldBy } from "./guards.js";
 import { batchesOf, type Target, writeBatches } from "./import-batches.js";
 import {
   changeText,
@@ -101,6 +101,7 @@ async function importTree(
 ): Promise<number> {
   const { client } = context;
   const { directory } = wanted;
+  await confirmGrant(client, options);
   // The transactions detect changes after the read, so the read needs no single revision.
   const plan = await planImport(readTree(client, directory, { isSnapshot: false }), wanted);
   const batches = batchesOf(directory, plan.changes);

@@ -39,8 +39,8 @@ With --current, each existing key first appears as a put, in the order in which
 the keys were last written. Without --prefix, a missing KEY appears as a delete.
 No change between those values and the watch is lost.
 
-After a reader such as head has exited, the watch exits at the next change. To
-wait until a key exists, use holdfast get KEY --wait 5m.`;
+After a reader such as head has exited, the watch exits at the next change, or
+when SIGPIPE kills CMD. To wait for a key, use holdfast get KEY --wait 5m.`;
 
 /** Returns the event for a key that does not exist at `revision`. */
 function absenceOf(key: string, revision: number): Change {

@@ -205,6 +205,7 @@ export const ListedRecord = record({
   lock: Type.Optional(
     marked("requested", bytes("With `markLocks`, the name of the lock that this key requests.")),
   ),
+  directory: Type.Optional(flag("With `markLocks`, set if the key was put with `directory`.")),
 });
 
 /** A client has asked the holder to release the lock. */

@@ -146,7 +146,7 @@ export const KvRangeParams = record({
   minModRevision: Type.Optional(Revision),
   maxModRevision: Type.Optional(Revision),
   markLocks: Type.Optional(
-    flag("Set `lock` in the records of lock requests. Cannot be combined with `revision`."),
+    flag("Set `lock` in the records of lock requests, and `directory` in directories."),
   ),
   consistency: Type.Optional(Consistency),
 });

@@ -233,10 +233,7 @@ export const purgeRule: Rule = params => {
 export const putRule: Rule = params => expiring(params) ?? putProblem(params, "");
 export const spanRule: Rule = params => someSpanProblem(params, "");
 export const deleteRule: Rule = params => deleteProblem(params, "");
-export const rangeRule: Rule = params =>
-  params.markLocks === true && params.revision !== undefined
-    ? invalid("markLocks", "give markLocks or revision, not both")
-    : spanProblem(params, "");
+export const rangeRule: Rule = params => spanProblem(params, "");
 export const txnRule: Rule = params => txnProblem(params as TxnBranches, "", TOP);
 export const acquireRule: Rule = params => held(params) ?? waitRule(params);
 

@@ -7,8 +7,10 @@ import {
   type Conditions,
   checkPermission,
   type DeleteResult,
+  isDirectory,
   isOutsideRequest,
   type Keeping,
+  type KvRecord,
   type PutCommand,
   type PutResult,
   type RangeQuery,
@@ -137,17 +139,14 @@ export const get = reading<"kv.get">(({ core }, { key, revision }) => {
 export const range = reading<"kv.range">(({ core, context: { namespace } }, params) => {
   const query = queryOf(params);
   if (isFailure(query)) return query;
-  const found = core.machine.range(query);
-  if (isRefusal(found)) return found;
-  if (params.markLocks !== true) return rangeResult(found);
-  const { state } = core.machine;
-  const records = found.records.map(record => {
-    const stored = state.kv.get(record.key);
-    if (stored === undefined || stored.request === null) return record;
-    const isOutside = namespace !== undefined && isOutsideRequest(state, namespace, stored);
-    return { ...record, lock: isOutside ? "" : stored.request.name };
-  });
-  return { ...rangeResult(found), records };
+  const { machine } = core;
+  const marks = (record: KvRecord): object | null => {
+    if (record.request === null) return isDirectory(record) ? { directory: true } : null;
+    const isOutside = namespace !== undefined && isOutsideRequest(machine.state, namespace, record);
+    return { lock: isOutside ? "" : record.request.name };
+  };
+  const found = machine.range(params.markLocks === true ? { ...query, marks } : query);
+  return isRefusal(found) ? found : rangeResult(found);
 }, isLongRange);
 
 /** Returns the current number of keys in a range, or 0 if the range is invalid. */

@@ -231,11 +231,13 @@ class Picked {
   readonly records: RecordView[] = [];
   more = false;
   readonly #keysOnly: boolean;
+  readonly #marks: RangeQuery["marks"];
   readonly limit: number;
   #bytesLeft: number;
 
   constructor(query: RangeQuery, limit: number, maxBytes: number) {
     this.#keysOnly = query.keysOnly === true;
+    this.#marks = query.marks;
     this.limit = limit;
     this.#bytesLeft = maxBytes;
   }
@@ -253,7 +255,9 @@ class Picked {
       return false;
     }
     this.#bytesLeft -= bytes;
-    this.records.push(viewOf(record, this.#keysOnly));
+    const view = viewOf(record, this.#keysOnly);
+    const marks = this.#marks?.(record) ?? null;
+    this.records.push(marks === null ? view : { ...view, ...marks });
     return true;
   }
 }
