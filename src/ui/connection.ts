@@ -38,6 +38,8 @@ export const others = signal<readonly string[]>([]);
 export const needsLogin = signal(false);
 /** Incremented on each login and logout, so that the former user's data is dropped. */
 export const logins = signal(0);
+/** Incremented on each connection, because the node may now have another release or other data. */
+export const connections = signal(0);
 /** Whether the connected node knows a leader. */
 export const hasLeader = signal(false);
 
@@ -84,6 +86,7 @@ function open(): PageClient {
     clearTimeout(waiting);
     if (state === "connecting") failOverSoon();
     else trouble.value = null;
+    if (state === "ready" || state === "no-quorum") connections.value++;
   });
   return opened;
 }
@@ -143,9 +146,18 @@ export function knowMembers(cluster: string, urls: readonly string[]): void {
 }
 
 export const codeOf = (error: unknown): string => (error as HoldfastError)?.code ?? "";
+
+/** The web UI sends only the fields and the reads that its own release supports. */
+const isFromOlderRelease = (error: unknown): boolean =>
+  codeOf(error) === "UNKNOWN_FIELD" ||
+  /^reads\[\d+\]\.operation$/.test(String((error as HoldfastError)?.details?.parameter));
+
 /** Returns the error's message without its code prefix. */
-export const messageOf = (error: unknown): string =>
-  error instanceof Error ? error.message.replace(/^[A-Z_]+: /, "") : String(error);
+export function messageOf(error: unknown): string {
+  if (isFromOlderRelease(error))
+    return "The connected member runs an older release than this web UI. Upgrade the member, or open the web UI of a running member.";
+  return error instanceof Error ? error.message.replace(/^[A-Z_]+: /, "") : String(error);
+}
 
 addEventListener("pagehide", () => void client.close());
 addEventListener("pageshow", ({ persisted }) => {

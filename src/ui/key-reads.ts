@@ -1,7 +1,7 @@
 /** Reads of keys that several views share. They work without a leader. */
 import { useRef } from "preact/hooks";
 import { readableSpans } from "./access.js";
-import { hf } from "./connection.js";
+import { connections, hf } from "./connection.js";
 import type { ListedKey } from "./key-pages.js";
 import { type SlowReading, useRepeated } from "./slow-read.js";
 import type { Text } from "./words.js";
@@ -18,9 +18,9 @@ async function readRecord(key: Text, known: ListedKey | undefined, signal: Abort
     const { records } = await hf().call("kv.range", { ...LOCAL, prefix: "", limit: 1 }, { signal });
     return records.find(record => record.key === "");
   }
-  const changed = { key, minModRevision: (known?.modRevision ?? 0) + 1, countAll: true };
-  const { records, count } = await hf().call("kv.range", { ...LOCAL, ...changed }, { signal });
-  return count === 0 ? undefined : (records[0] ?? known);
+  const read = async (keysOnly: boolean) =>
+    (await hf().call("kv.range", { ...LOCAL, key, keysOnly }, { signal })).records[0];
+  return known && (await read(true))?.modRevision === known.modRevision ? known : read(false);
 }
 
 interface Followed {
@@ -36,16 +36,21 @@ interface Followed {
  */
 export function useRecord(key: Text, hint: unknown): SlowReading<Followed> {
   const last = useRef<Followed>({ record: undefined, hasExisted: false });
+  const readOn = useRef(0);
   return useRepeated(hint, async signal => {
-    const record = await readRecord(key, last.current.record, signal);
+    // A recreated or restored cluster can have another value at the same revision.
+    const connection = connections.peek();
+    const known = connection === readOn.current ? last.current.record : undefined;
+    const record = await readRecord(key, known, signal);
     signal.throwIfAborted();
+    readOn.current = connection;
     last.current = { record, hasExisted: last.current.hasExisted || record !== undefined };
     return last.current;
   });
 }
 
 export interface KeySample {
-  /** The prefix that was read, or undefined if the user may read only a single key there. */
+  /** The prefix that was read, or undefined if the user may read only a key or a range there. */
   readonly prefix: string | undefined;
   /** The first keys, without their values and without the keys of locks. */
   readonly records: readonly ListedKey[];

@@ -6,7 +6,7 @@
 import { type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { useEffect } from "preact/hooks";
-import { codeOf, hf, logins, messageOf, needsLogin } from "./connection.js";
+import { codeOf, connections, hf, logins, messageOf, needsLogin } from "./connection.js";
 
 type Params = WireParamsOf<"live.next">;
 type Operation = Params["reads"][number]["operation"];
@@ -28,7 +28,7 @@ interface Entry {
   readonly state: Signal<Reading<Operation>>;
   version: string | undefined;
   users: number;
-  /** True if the node rejected the read as invalid. The read is then left out of the poll. */
+  /** True if the node rejected the read as invalid. The poll omits it until a reconnect. */
   isRejected?: boolean;
 }
 
@@ -129,6 +129,7 @@ async function poll(used: readonly Entry[], signal: AbortSignal): Promise<void> 
       return;
     }
     only.isRejected = true;
+    only.version = undefined;
     const message = `The node rejected this request: ${messageOf(error)}`;
     only.state.value = { ...NOTHING, error: { code: codeOf(error), message } };
   }
@@ -157,6 +158,12 @@ async function send(used: readonly Entry[], signal: AbortSignal): Promise<void> 
 export async function keepUpToDate(): Promise<never> {
   document.addEventListener("visibilitychange", changed);
   needsLogin.subscribe(changed);
+  connections.subscribe(() => {
+    for (const entry of entries.values()) {
+      if (entry.isRejected) changed();
+      entry.isRejected = false;
+    }
+  });
   logins.subscribe(() => {
     // The next user must not see the results of the former user, not even briefly.
     current?.abort();

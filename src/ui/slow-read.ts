@@ -4,7 +4,7 @@
  */
 import type { WireParamsOf, WireResultOf } from "holdfast-protocol";
 import { useEffect, useState } from "preact/hooks";
-import { codeOf, hf, messageOf } from "./connection.js";
+import { codeOf, connections, hf, messageOf } from "./connection.js";
 import { notice } from "./parts.js";
 
 const MIN_GAP_MS = 2_500;
@@ -38,7 +38,7 @@ export function useRepeated<Result>(params: unknown, read: Read<Result>): SlowRe
     atMs: 0,
   });
   // Each finished action shows a notice, which therefore triggers a new read.
-  const trigger = JSON.stringify([params, notice.value]);
+  const trigger = JSON.stringify([params, notice.value, connections.value]);
   useEffect(() => {
     const stop = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
