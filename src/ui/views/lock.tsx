@@ -83,7 +83,6 @@ const Sign = ({ of }: { readonly of: Request }) =>
 /** A candidate has a value, and so may a key that a put or an append turned into a request. */
 const ValueLink = ({ of, isElection }: { readonly of: Request; readonly isElection: boolean }) =>
   (isElection || of.cannotBeNotified === true) &&
-  of.shutForMs === undefined &&
   mayRead(of.key) && (
     <>
       {" "}
@@ -131,11 +130,6 @@ const HolderRow = ({ name, holder, next, isElection }: HolderProps) => (
       {holder.cannotBeNotified === true && (
         <p class="soft">This etcd client cannot be notified of a yield request or a break.</p>
       )}
-      {holder.shutForMs !== undefined && (
-        <p class="warn">
-          The lease has expired. The lock delay ends in <Rest ms={holder.shutForMs} />.
-        </p>
-      )}
       {holder.asked !== undefined && (
         <p class="warn">
           Release requested by <Owner owner={holder.asked.by} />
@@ -152,7 +146,7 @@ const HolderRow = ({ name, holder, next, isElection }: HolderProps) => (
         </p>
       )}
     </div>
-    {mayBreak(name) && holder.shutForMs === undefined && typeof name === "string" && (
+    {mayBreak(name) && typeof name === "string" && (
       <div class="buttons">
         {holder.cannotBeNotified !== true && (
           <Offer action={askToYield(grantOf(name, holder, next))} />
@@ -160,6 +154,19 @@ const HolderRow = ({ name, holder, next, isElection }: HolderProps) => (
         <Offer action={breakLock(grantOf(name, holder, next))} isDangerous />
       </div>
     )}
+  </div>
+);
+
+/** The node lists the former holder until the lock delay ends. */
+const DelayRow = ({ holder: { owner, token, shutForMs = 0 } }: { readonly holder: Request }) => (
+  <div class="holder">
+    <div class="grow">
+      <strong class="warn">In lock delay</strong>
+      <div class="soft">
+        The lease of <Owner owner={owner} /> (token {token}) has expired. The lock delay ends in{" "}
+        <Rest ms={shutForMs} />.
+      </div>
+    </div>
   </div>
 );
 
@@ -277,15 +284,19 @@ export function Holders({ lock, isElection = false }: CardProps) {
       )}
       <Pages lock={lock} list="holders">
         {holders =>
-          holders.map(holder => (
-            <HolderRow
-              key={String(holder.key)}
-              name={name}
-              holder={holder}
-              isElection={isElection}
-              next={waiters[0]}
-            />
-          ))
+          holders.map(holder =>
+            holder.shutForMs !== undefined ? (
+              <DelayRow key={String(holder.key)} holder={holder} />
+            ) : (
+              <HolderRow
+                key={String(holder.key)}
+                name={name}
+                holder={holder}
+                isElection={isElection}
+                next={waiters[0]}
+              />
+            ),
+          )
         }
       </Pages>
     </Card>

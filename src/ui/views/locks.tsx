@@ -15,6 +15,9 @@ const PAGE = 50;
 export const isSilent = ({ aliveMs = 0, ttlMs }: WireForm<Holder>): boolean =>
   ttlMs !== undefined && aliveMs >= ttlMs / 2;
 
+const isDelayed = (holder: WireForm<Holder> | undefined): boolean =>
+  holder?.shutForMs !== undefined;
+
 const LongestWait = ({ waitingMs }: { readonly waitingMs: number | undefined }) => (
   <td class={waitingMs === undefined ? "n void" : "n"} data-label="Longest wait">
     {waitingMs === undefined ? <span class="soft">–</span> : <Age ms={waitingMs} />}
@@ -27,12 +30,17 @@ const LockRow = ({ name, holders: [holder], holderCount, waiterCount, waitingMs 
       <Named kind="lock" name={name} />
     </td>
     <td data-label="Held by">
-      {holder === undefined ? <span class="soft">nobody</span> : <Owner owner={holder.owner} />}
+      {holder === undefined || (isDelayed(holder) && holderCount === 1) ? (
+        <span class="soft">nobody</span>
+      ) : (
+        <Owner owner={holder.owner} />
+      )}
+      {isDelayed(holder) && <span class="warn"> (in lock delay)</span>}
       {holderCount > 1 && <span class="soft"> and {numberText(holderCount - 1)} more</span>}
       {holder !== undefined && isSilent(holder) && <span class="warn"> keep-alive overdue</span>}
     </td>
     <td class="n" data-label="Held for">
-      {holder === undefined ? "–" : <Age ms={holder.sinceMs} />}
+      {holder === undefined || isDelayed(holder) ? "–" : <Age ms={holder.sinceMs} />}
     </td>
     <td class={waiterCount === 0 ? "n void" : "n"} data-label="Waiting">
       {waiterCount === 0 ? <span class="soft">–</span> : numberText(waiterCount)}

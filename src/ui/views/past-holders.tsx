@@ -39,7 +39,8 @@ interface Props {
 
 function tenuresOf({ lock: { holders, recent }, isElection }: Props, elapsedMs: number): Tenure[] {
   const worded = (text: string): string => (isElection ? text.replace("lock", "leadership") : text);
-  const now = holders.slice(0, 1).map(({ key, owner, sinceMs }) => ({
+  const current = holders.filter(({ shutForMs }) => shutForMs === undefined);
+  const now = current.slice(0, 1).map(({ key, owner, sinceMs }) => ({
     key: String(key),
     fromMs: sinceMs + elapsedMs,
     toMs: 0,
