@@ -62,20 +62,45 @@ export const maySee = (name: Text): boolean =>
 export const mayRead = (key: Text): boolean =>
   isUnknownOr(covers(["read"], PREFIX + keyText(key), `${PREFIX}${keyText(key)}\0`));
 
-type Span = { readonly prefix: string; key?: never } | { readonly key: string; prefix?: never };
+interface Span {
+  readonly prefix?: string;
+  readonly key?: Text;
+  readonly rangeEnd?: Text;
+  readonly toEnd?: true;
+}
 const MAX_SPANS = 8;
 
+/** Converts the result of `keyText` for a full name to the bytes of the relative name. */
+const relativeKey = (text: string): Uint8Array =>
+  Uint8Array.from(text.slice(PREFIX.length) || "\0", letter => letter.charCodeAt(0));
+
+/** Returns the part of a permission's range that has the prefix `start`, or null if none has. */
+function rangeBelow(start: string, permission: Permission): Span | null {
+  const [from, to] = rangeOf(permission);
+  const first = from > start ? from : start;
+  if (!first.startsWith(start) || (to !== null && to <= first)) return null;
+  const end = to?.startsWith(start) ? to : endOf(start);
+  const key = relativeKey(first);
+  return end?.startsWith(PREFIX) ? { key, rangeEnd: relativeKey(end) } : { key, toEnd: true };
+}
+
 /**
- * Returns `prefix` if the user may read all of its keys, and otherwise the first prefixes and
- * single keys below it that the user may read. A read beyond them would be denied and audited.
+ * Returns `prefix` if the user may read all of its keys, and otherwise the first prefixes, ranges
+ * and keys below it that the user may read. A read beyond them would be denied and audited.
  */
 export function readableSpans(prefix: string): Span[] {
   const start = PREFIX + keyText(prefix);
   if (isUnknownOr(covers(["read"], start, endOf(start)))) return [{ prefix }];
-  const spans = new Map<string, Span>();
-  for (const { verbs, key, prefix: granted = key, rangeEnd, toEnd } of access.value.permissions) {
-    const isBelow = typeof granted === "string" && granted.startsWith(PREFIX + prefix);
-    if (!isBelow || !verbs.includes("read") || rangeEnd !== undefined || toEnd === true) continue;
+  const spans = new Map<string | Permission, Span>();
+  for (const permission of access.value.permissions) {
+    const { verbs, key, prefix: granted = key, rangeEnd, toEnd } = permission;
+    if (!verbs.includes("read")) continue;
+    if (rangeEnd !== undefined || toEnd === true) {
+      const range = rangeBelow(start, permission);
+      if (range !== null) spans.set(permission, range);
+      continue;
+    }
+    if (typeof granted !== "string" || !granted.startsWith(PREFIX + prefix)) continue;
     const name = granted.slice(PREFIX.length);
     if (key === undefined) spans.set(name, { prefix: name });
     else if (name !== "" && !spans.has(name)) spans.set(name, { key: name });

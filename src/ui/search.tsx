@@ -55,7 +55,8 @@ async function findKeys(text: string, signal: AbortSignal): Promise<Found> {
   const keys = [...names].map(name => ({ kind: "key", name, to: thing("key", name) }));
   const isExact = ({ name }: Match): boolean => spellings.some(one => one === name);
   const others = keys.filter(key => !isExact(key));
-  return { matches: [...keys.filter(isExact), ...prefixes, ...others.slice(0, FEW)], more: false };
+  const matches = [...keys.filter(isExact), ...prefixes, ...others.slice(0, FEW)];
+  return { matches, more: prefixes.length === 0 && others.length > FEW };
 }
 
 /** Finds names, sequences, keys and the owners of clients. Exact matches come first. */
@@ -84,7 +85,7 @@ async function find(text: string, signal: AbortSignal): Promise<Found> {
     all.unshift({ kind: "keys", name: text, to: thing("lock", text) });
   return {
     matches: [...all.filter(isExact), ...all.filter(match => !isExact(match))],
-    more: names.more || sequences.more || owners.length > FEW,
+    more: names.more || sequences.more || keys.more || owners.length > FEW,
   };
 }
 

@@ -48,6 +48,28 @@ afterAll(async () => {
   await cluster?.close();
 });
 
+test("an open value follows a recreated cluster, even at the same revision", async () => {
+  const before = await hf.call("kv.put", { key: "/dir/host", value: "old" });
+  await open("?key=/dir/host");
+  await shows(".value pre", "old");
+  await shows(".facts", "none (if a v2 directory above the key has a TTL");
+  // The tab must not see the new cluster before the key exists again.
+  const front = await browser.tab();
+  await front.show();
+  await page.until("a hidden tab", "document.hidden");
+  await hf.close();
+  await node.kill();
+  node.empty();
+  node.start();
+  await cluster.ready();
+  hf = connect(cluster.endpoints);
+  expect(await hf.call("kv.put", { key: "/dir/host", value: "new" })).toEqual(before);
+  await front.close();
+  await page.show();
+  await shows(".value pre", "new");
+  await hf.call("kv.delete", { key: "/dir/host" });
+});
+
 test("an open value and its download follow the key, which counts as activity", async () => {
   const key = "config/db/host";
   await hf.call("kv.put", { key, value: "db1" });
@@ -155,10 +177,32 @@ test("the search finds keys and prefixes, but not the keys of locks", async () =
   await shows(".value pre", "on");
 });
 
+test("an election in its lock delay has no leader and no holder", async () => {
+  await hf.call("lock.configure", { name: "delayed", lockDelayMs: 60_000 });
+  const { lease } = await hf.call("lease.grant", { ttlMs: 1_000, owner: "n0" });
+  await hf.call("election.campaign", { name: "delayed", lease, owner: "n0", value: "a" });
+  await open("?election=delayed");
+  await shows(".holder", "In lock delayThe lease of n0");
+  expect(await main()).not.toMatch(/leading for|holds the leadership/);
+  await open("?list=locks&search=delayed");
+  await shows("[data-label='Held by']", "nobody (in lock delay)");
+});
+
+test("the overview says that keys may follow 1,000 keys of locks", async () => {
+  const lease = await leaseOf("many");
+  const acquire = (_: unknown, at: number) => hf.call("lock.acquire", { name: `!${at}`, lease });
+  await Promise.all(Array.from({ length: 1_000 }, acquire));
+  await open("");
+  await shows("main", "All keysThe keys of locks are hidden, and other keys may follow them.");
+  await hf.call("lease.revoke", { lease });
+});
+
 test("in a namespace, a user finds and follows only the permitted values", async () => {
   const grants = [
     { verbs: ["read"], prefix: "team/app/open/" },
     { verbs: ["read"], key: "team/mutex" },
+    { verbs: ["read"], key: "team/r/a", rangeEnd: "team/r/z" },
+    { verbs: ["read"], key: "team/y", toEnd: true },
     { verbs: ["lock"], prefix: "team/boss/" },
     { verbs: ["lock"], prefix: "team/app/secret/" },
   ] as const;
@@ -171,6 +215,8 @@ test("in a namespace, a user finds and follows only the permitted values", async
   }
   for (const key of ["team/app/open/a", "team/app/secret", "team/app/secret/b", "app/open/z"])
     await hf.call("kv.put", { key, value: `value of ${key}` });
+  for (const key of ["team/r/0", "team/r/b", "team/r/z", "team/zone", "zoo"])
+    await hf.call("kv.put", { key, value: "" });
   await hf.call("kv.put", { key: "team/mutex", value: "web1", ttlMs: TTL_MS });
   await campaign("team/boss", "first", "10.0.0.1");
   await campaign("team/boss", "second", "10.0.0.2");
@@ -186,7 +232,10 @@ test("in a namespace, a user finds and follows only the permitted values", async
   await type("[name=token]", token);
   await press("Log in");
   await shows(".keys", "mutex");
-  expect(await textsOf(".keys .name")).toEqual(["app/open/a", "mutex"]);
+  expect(await textsOf(".keys .name")).toEqual(["app/open/a", "mutex", "r/b", "zone"]);
+  await type(".find input", "r/");
+  await shows("#found", "r/b");
+  expect(await textsOf("[role=option]")).toEqual(["r/bkey"]);
   await type(".find input", "app");
   await shows("#found", "app/open/a");
   expect(await textsOf("[role=option]")).toEqual(["app/open/key prefix", "app/open/akey"]);

@@ -16,6 +16,9 @@ import { Value } from "./value.js";
 /** Absent if the user may read the key, but may not see the lock with the same name. */
 type Lock = Reading<"lock.inspect"> | undefined;
 
+/** The record does not tell whether a directory of etcd's v2 API has a TTL. */
+const IN_V2_DIRECTORY = /^\/[^/]+\//;
+
 function Lease({ lease, lock }: { readonly lease: string; readonly lock: Lock }) {
   const exact = lock?.result?.relatedKeys?.exact;
   // The record and the lock are separate reads, and the key may have changed hands between them.
@@ -65,7 +68,15 @@ const Details = ({ record, lock }: { readonly record: ListedKey; readonly lock: 
           {record.modRevision} <span class="soft">(created at {record.createRevision})</span>
         </dd>
         <dt>Lease</dt>
-        <dd>{record.lease === undefined ? "none" : <Lease lease={record.lease} lock={lock} />}</dd>
+        <dd>
+          {record.lease === undefined ? "none" : <Lease lease={record.lease} lock={lock} />}
+          {IN_V2_DIRECTORY.test(asText(record.key)) && (
+            <span class="soft">
+              {" "}
+              (if a v2 directory above the key has a TTL, the key expires with it)
+            </span>
+          )}
+        </dd>
       </dl>
       {record.lock === undefined && (
         <p class="soft">

@@ -96,7 +96,10 @@ export const KeyTable = ({ records }: { readonly records: readonly ListedKey[] }
 );
 
 function Denied({ prefix }: { readonly prefix: string }) {
-  const spans = readableSpans(prefix).filter(span => span.prefix !== prefix);
+  // A range has no view to link to.
+  const spans = readableSpans(prefix).filter(
+    span => span.prefix !== prefix && !span.rangeEnd && !span.toEnd,
+  );
   return (
     <>
       <p class="soft">
@@ -105,7 +108,7 @@ function Denied({ prefix }: { readonly prefix: string }) {
       </p>
       {spans.map(({ key, prefix = "" }) => (
         <Link
-          key={key ?? prefix}
+          key={String(key ?? prefix)}
           to={key === undefined ? listOf("keys", prefix) : { view: "key", name: key }}
           class="name accent"
         >

@@ -7,7 +7,7 @@ import { useRead } from "../live.js";
 import { HERE } from "../namespace.js";
 import { Card, Command, Link, Shown } from "../parts.js";
 import { type List, listOf } from "../route.js";
-import { useRepeated } from "../slow-read.js";
+import { type SlowReading, useRepeated } from "../slow-read.js";
 import { shown } from "../words.js";
 import { ElectionTable } from "./elections.js";
 import { JobTable } from "./jobs.js";
@@ -51,9 +51,9 @@ const First = () => (
 );
 
 /** Returns null until the permissions are known, because a denied read would be audited. */
-function useKeySamples(): readonly KeySample[] | null {
+function useKeySamples(): SlowReading<readonly KeySample[] | null> {
   const isKnown = isAccessKnown();
-  return useRepeated(isKnown, async signal => (isKnown ? sampleKeys("", signal) : null)).result;
+  return useRepeated(isKnown, async signal => (isKnown ? sampleKeys("", signal) : null));
 }
 
 export function Overview() {
@@ -64,13 +64,14 @@ export function Overview() {
   const elections = useRead("election.list", { limit: FEW });
   const setPage = useRead("partition.list", { limit: FEW, onlyVisible: true }).result;
   const sets = setPage?.sets ?? [];
-  const samples = useKeySamples();
+  const { result: samples, error } = useKeySamples();
   // Permissions can overlap.
   const keys = [
     ...new Map(
       samples?.flatMap(({ records }) => records.map(one => [String(one.key), one])),
     ).values(),
   ];
+  const isCut = samples?.some(({ more }) => more) === true;
   // Partitions are also locks, and should appear only once.
   const plainLocks = (locks.result?.locks ?? []).filter(
     ({ name }) => !sets.some(set => set.name === PARTITION.exec(shown(name))?.[1]),
@@ -132,10 +133,14 @@ export function Overview() {
       <Part
         view="keys"
         title="Keys"
-        isEmpty={keys.length === 0}
-        more={keys.length > FEW || samples?.some(({ more }) => more) === true}
+        isEmpty={keys.length === 0 && !isCut && error === null}
+        more={keys.length > FEW}
       >
-        <KeyTable records={keys.slice(0, FEW)} />
+        {keys.length > 0 && <KeyTable records={keys.slice(0, FEW)} />}
+        {isCut && keys.length <= FEW && (
+          <p class="soft">The keys of locks are hidden, and other keys may follow them.</p>
+        )}
+        {error && <p class="soft">{error.message}</p>}
       </Part>
     </>
   );
