@@ -163,7 +163,7 @@ const DelayRow = ({ holder: { owner, token, shutForMs = 0 } }: { readonly holder
     <div class="grow">
       <strong class="warn">In lock delay</strong>
       <div class="soft">
-        The lease of <Owner owner={owner} /> (token {token}) has expired. The lock delay ends in{" "}
+        The lease of <Owner owner={owner} /> (token {token}) has expired. The delay ends in{" "}
         <Rest ms={shutForMs} />.
       </div>
     </div>
