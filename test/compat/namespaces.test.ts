@@ -102,3 +102,8 @@ test("holdfast acquire fails before it waits, on an old and on an upgraded membe
       err: expect.stringMatching(/^holdfast: \w+: acquire needs Holdfast 0\.13\.0.*finalize.*\n$/),
     });
 });
+
+test("holdfast export names the release that it needs", async () => {
+  const { code, err } = await holdfast(["export", "app"], { endpoints: follower.url });
+  expect({ code, err }).toEqual({ code: 4, err: expect.stringContaining("need a node of 0.13.0") });
+});

@@ -125,8 +125,19 @@ describe("a lock whose holder loses", () => {
     world.pass(6 * MINUTE - 1);
     const [holder] = inspectLock(world.machine.state, "a/1", 1).holders;
     expect(holder).toMatchObject({ lease: "1", asked: { breaks: true } });
-    world.pass(2);
+    expect(JSON.stringify(world.pass(2))).toContain('"isDenied":true');
     expect(world.held("a/1")).toEqual(["2"]);
+  });
+
+  test("its role cannot gain time by lengthening its lease", () => {
+    const world = enforced();
+    const ana = world.user("ana");
+    world.as(ana, acquire("a/1", "1"));
+    world.change({ kind: "user.revoke", user: "ana", role: "r" });
+    const lengthen = { kind: "lease.lengthen", lease: "1", ttlMs: 10 * MINUTE } as const;
+    expect(world.as(ana, lengthen)).toMatchObject({ code: "INVALID_PARAMETER" });
+    world.pass(MINUTE + 1);
+    expect(world.held("a/1")).toEqual([]);
   });
 
   test.each(LOSSES)("%s ends a minute later, and the next gets it", (_what, loss, why) => {

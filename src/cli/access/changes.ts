@@ -56,7 +56,7 @@ export async function reportRevocation(
   if (mode === "on")
     context.say(
       "locks that depend on the revoked permissions will be released in one minute, unless you " +
-        "grant the permissions again",
+        "grant the permissions again; a lock from holdfast acquire lasts up to one more TTL",
     );
   return exitCode;
 }

@@ -2,6 +2,7 @@
 import { type Client, HoldfastError } from "holdfast-client";
 import type { WireResultOf } from "holdfast-protocol";
 import { printable } from "../frame/output/table.js";
+import { reworded } from "./reworded.js";
 
 /** Bytes as a Latin-1 string. Unlike a Buffer, such a string can be compared and be a Map's key. */
 export type Bytes = string;
@@ -36,6 +37,11 @@ type Listed = WireResultOf<"kv.range">["records"][number];
 const isLeasedDirectory = ({ directory, lease }: Listed): boolean =>
   directory === true && lease !== undefined;
 
+function explainOldNode(error: unknown): never {
+  if (!(error instanceof HoldfastError) || error.code !== "UNKNOWN_FIELD") throw error;
+  throw reworded(error, "export and import need a node of 0.13.0 or later; upgrade the node");
+}
+
 /** Throws if a directory above expires. Ignores the directories that the user may not read. */
 async function checkAbove(client: Client, directory: string): Promise<void> {
   const above = [...directory.matchAll(/\/(?!$)/g)].map(({ index }) =>
@@ -61,12 +67,14 @@ export async function* readTree(
   directory: string,
   { isSnapshot }: { readonly isSnapshot: boolean },
 ): AsyncIterable<TreeKey> {
-  await checkAbove(client, directory);
+  await checkAbove(client, directory).catch(explainOldNode);
   const prefix = Buffer.from(directory);
   let leasedDirectory: Bytes | null = null;
   let revision: number | undefined;
   for (let place = {}; ; ) {
-    const page = await client.call("kv.range", { prefix, markLocks: true, ...place });
+    const page = await client
+      .call("kv.range", { prefix, markLocks: true, ...place })
+      .catch(explainOldNode);
     let last = "";
     for (const record of page.records) {
       const { value = "", modRevision, lease, lock } = record;

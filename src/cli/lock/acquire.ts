@@ -29,7 +29,8 @@ The grant is one word, TOKEN.LEASE.NAME, which begins with the fencing token.
 Later steps pass it to renew, check, release and --held-by, on any host.
 Nothing renews the lock in between, and nothing stops your steps if it is lost.
 If the work is one command, use holdfast lock NAME -- CMD instead.
-Exit codes: 0 acquired; 1 not acquired; 6 the grant could not be printed.
+Exit codes: 0 acquired; 1 not acquired; 6 the grant could not be printed, or the
+process that started this command has exited.
 After a failure or a signal, the command releases the lock.`;
 
 const NO_COMMAND = "acquire runs no command; use holdfast lock NAME -- CMD";

@@ -35,6 +35,7 @@ export const LEASE = {
       dedupReserve: true,
       imposesDeadline: false,
       permission: ({ lease }, permissions) => permissions.lease(lease),
+      work: ({ lease }, state) => state.leaseKeys.count(lease) * WORK.record,
     },
   ),
   "lease.revoke": command(9, SINCE.leases, struct({ lease: byteString }), {

@@ -6,7 +6,8 @@ import { assert } from "../../../base/assert.js";
 import type { CommandOf } from "../../kernel/command/command.js";
 import type { CommandResult } from "../../kernel/command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../../machine/replicated-state.js";
-import { checkLease, invalid } from "../kv/check.js";
+import { checkLease, invalid, invalidBecause } from "../kv/check.js";
+import { imposedDeadlines } from "./hold-deadlines.js";
 import { checkNotRestored } from "./restored.js";
 
 export function applyLeaseLengthen(
@@ -20,6 +21,9 @@ export function applyLeaseLengthen(
   const before = state.leases.get(id);
   assert(before !== undefined, "a checked lease exists");
   if (ttlMs <= before.ttlMs) return { kind: "leaseLengthened", lease: id, ttlMs: before.ttlMs };
+  // A longer TTL would postpone the revocation.
+  for (const { reason, why } of imposedDeadlines(state, id))
+    if (reason === "denied") return invalidBecause("lease", why);
 
   const lease = before.lengthened(ttlMs, state.appliedIndex);
   state.leases.set(id, lease);

@@ -8,6 +8,7 @@ import { assert } from "../../../base/assert.js";
 import { SINCE } from "../../kernel/formats.js";
 import type { Steps } from "../../kernel/steps.js";
 import type { ReplicatedState } from "../../machine/replicated-state.js";
+import { REVOKED_BY } from "../access/revocations.js";
 import type { Removal } from "../kv/removal.js";
 import { removeInSteps, removeRecord } from "../kv/remove.js";
 
@@ -28,8 +29,10 @@ export function* endOverdue(state: ReplicatedState): Steps {
     }
     const { asked } = record.request.extra;
     const isBroken = asked?.breaks === true && asked.untilMs <= clusterTimeMs;
+    // This is the end of the further grace period in `end-revocations.ts`.
+    const isDenied = asked?.by === REVOKED_BY && state.leases.get(record.lease)?.isLengthened;
     const removal: Removal = isBroken
-      ? { cause: "broken", blame: { by: asked.by, why: asked.why } }
+      ? { cause: "broken", blame: { by: asked.by, why: asked.why }, ...(isDenied && { isDenied }) }
       : { cause: "overdue" };
     yield* removeInSteps(state, record, removal);
   }

@@ -45,6 +45,7 @@ export const REJECTED: readonly (readonly [response: object, calls: Calls])[] = 
   [
     { code: "LEASE_ENDED", reason: "expired", isRestored: true },
     {
+      "lease.lengthen": [{ lease, ttlMs: 86_400_000 }],
       "kv.put": [NEW_REQUEST],
       "kv.append": [APPEND],
       "kv.txn": inEachBranch({ put: NEW_REQUEST }, { append: APPEND }),
