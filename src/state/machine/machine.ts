@@ -13,11 +13,11 @@ import type { Bytes } from "../../base/ports.js";
 import type { Access } from "../core/access/access.js";
 import { withoutHiddenLocks } from "../core/access/shown-deadlock.js";
 import { admitUpTo } from "../core/budget/admitted.js";
-import type { RangeQuery, TxnCommand } from "../core/kv/command-types.js";
+import type { TxnCommand } from "../core/kv/command-types.js";
 import type { RangeResult } from "../core/kv/declarations.js";
 import type { KeyspaceView } from "../core/kv/keyspace-stream.js";
 import { KeyspaceStream } from "../core/kv/keyspace-stream.js";
-import { checkPast, readRange } from "../core/kv/range.js";
+import { checkPast, type MarkedQuery, readRange } from "../core/kv/range.js";
 import { readTxn } from "../core/kv/txn.js";
 import { updateRanking } from "../features/jobs/run-history/ranking.js";
 import { trimAfterCommand } from "../features/jobs/run-history/trim.js";
@@ -381,7 +381,7 @@ export class StateMachine {
    * Reads a range of keys. Most reads are plain functions, but `range` and `readTxn` are methods,
    * so that the simulator can intercept them and account for their CPU time.
    */
-  range(query: RangeQuery): RangeResult | Refusal {
+  range(query: MarkedQuery): RangeResult | Refusal {
     return readRange(this.#whole(), query);
   }
 

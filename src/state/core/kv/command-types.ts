@@ -1,7 +1,6 @@
 /** The types of puts, range reads and transactions, whose codecs are written by hand. */
 import type { GrantRef, GuardRef, KeySpan, PrivateLease } from "../../kernel/command/command.js";
 import type { QueueStep } from "./queue-step-codec.js";
-import type { KvRecord } from "./record.js";
 
 /**
  * The conditions of a write. Every condition that is given must hold. If `heldBy` does not hold,
@@ -91,8 +90,6 @@ export interface RangeQuery {
    * If true, `count` includes all keys of the range, even keys that the revision filters exclude.
    */
   readonly countAll?: boolean;
-  /** Returns further fields for a record's view, or null. A command in the log has no such field. */
-  readonly marks?: (record: KvRecord) => object | null;
 }
 
 /**

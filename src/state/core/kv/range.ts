@@ -12,6 +12,12 @@ import { FEW_CHANGED, firstOfQueue } from "./queue-range.js";
 import { type KvRecord, viewOf } from "./record.js";
 import { type Bounds, boundsOf, type Layer, scan, within } from "./scan.js";
 
+/** A query that is not part of a command. */
+export interface MarkedQuery extends RangeQuery {
+  /** Returns further fields for a record's view, or null. */
+  readonly marks?: (record: KvRecord) => object | null;
+}
+
 /**
  * The maximum number of records that one command or read may examine. For a transaction, the limit
  * applies to the sum over all range reads and range comparisons. Records that earlier steps of the
@@ -20,7 +26,7 @@ import { type Bounds, boundsOf, type Layer, scan, within } from "./scan.js";
 export const MAX_EXAMINED = 100_000;
 const RECORD_BYTES = 48;
 
-export function readRange(state: ReadonlyState, asked: RangeQuery): RangeResult | Refusal {
+export function readRange(state: ReadonlyState, asked: MarkedQuery): RangeResult | Refusal {
   const query = withoutUselessSort(asked);
   const gone = checkPast(state, query.revision);
   if (gone !== null) return gone;
@@ -231,11 +237,11 @@ class Picked {
   readonly records: RecordView[] = [];
   more = false;
   readonly #keysOnly: boolean;
-  readonly #marks: RangeQuery["marks"];
+  readonly #marks: MarkedQuery["marks"];
   readonly limit: number;
   #bytesLeft: number;
 
-  constructor(query: RangeQuery, limit: number, maxBytes: number) {
+  constructor(query: MarkedQuery, limit: number, maxBytes: number) {
     this.#keysOnly = query.keysOnly === true;
     this.#marks = query.marks;
     this.limit = limit;
