@@ -1,6 +1,7 @@
 /**
  * A workload: a client deletes everything in a namespace, including the locks, while it acquires
- * the outside lock that has the namespace's name through another node. That lock must stay.
+ * the outside lock that has the namespace's name through another node. That lock must stay. So
+ * must an outside lock that was requested together with a lock in the namespace.
  */
 import type { SimClient } from "./client.js";
 import type { PlainCall } from "./client-endpoints.js";
@@ -22,8 +23,9 @@ async function deleteBeside(me: SimClient, work: Work, name: string): Promise<vo
   const namespace = `${name}/`;
   const deleteAll = () =>
     send({ op: "kv.delete", params: { prefix: namespace, locks: true }, namespace });
+  const locks = me.random.below(2) === 0 ? { name } : { names: [`${name}-1`, `${namespace}x`] };
   const [grant] = await Promise.all([
-    send({ op: "lock.acquire", params: { name, ttlMs: 1_000 } }),
+    send({ op: "lock.acquire", params: { ...locks, ttlMs: 1_000 } }),
     deleteAll(),
   ]);
   if (grant === null) return;

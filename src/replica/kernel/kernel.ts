@@ -200,15 +200,30 @@ export class Kernel extends KernelParts {
     repeatable: boolean = identity !== null,
     onlyInTerm: Term | null = null,
   ): Failure | null {
-    const { proposals, boot, scratch, time } = this;
-    // A call that has its response may have been reported as not executed.
-    if (this.gate.isReloading || proposer.call?.answered === true) return loading();
+    if (this.#isTooLate(proposer)) return loading();
     const newer = newerOption(command, this.machine.entryFormat);
     if (newer !== null)
       return this.#notYet(newer, newerOption(command, BASE_ENTRY_FORMAT) === null);
-    const caller = callerOf(proposer) ?? UNKNOWN;
     const namespace = this.#namespaceFor(command, identity, proposer);
-    if (typeof namespace === "object") return this.#rejectLater(command, identity, proposer);
+    if (typeof namespace === "object") return this.#decideLater(command, identity, proposer);
+    return this.#submit(command, identity, proposer, namespace, repeatable, onlyInTerm);
+  }
+
+  /** A call that has its response may have been reported as not executed. */
+  #isTooLate({ call }: Proposer): boolean {
+    return this.gate.isReloading || call?.answered === true;
+  }
+
+  #submit(
+    command: Command,
+    identity: RequestIdentity | null,
+    proposer: Proposer,
+    namespace: string | undefined,
+    repeatable: boolean,
+    onlyInTerm: Term | null,
+  ): Failure | null {
+    const { proposals, boot, scratch, time } = this;
+    const caller = callerOf(proposer) ?? UNKNOWN;
     if (this.machine.access.mode === "report") this.#report(command, caller);
     const number = proposals.nextNumber;
     const origin: Mutable<Origin> = caller.user === 0 ? { boot, number } : { boot, number, caller };
@@ -273,14 +288,19 @@ export class Kernel extends KernelParts {
    * request that another node has accepted. Only a command that has no further effect is proposed
    * this late, so writes keep their order.
    */
-  #rejectLater(command: Command, identity: RequestIdentity | null, proposer: Proposer): null {
-    const run = (): void => {
+  #decideLater(command: Command, identity: RequestIdentity | null, proposer: Proposer): null {
+    const decide = (): Failure | null => {
+      if (this.#isTooLate(proposer)) return loading();
+      if (this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity))
+        return this.propose(command, identity, proposer);
       const verdict = this.#namespaceFor(command, identity, proposer);
-      const refused = this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity)
-        ? this.propose(command, identity, proposer)
-        : typeof verdict === "object"
-          ? verdict
-          : BEHIND;
+      // A grant or lease that a current node does not know does not exist.
+      if (verdict === BEHIND && ("grant" in command || command.kind === "lease.revoke"))
+        return this.#submit(command, identity, proposer, undefined, identity !== null, null);
+      return typeof verdict === "object" ? verdict : BEHIND;
+    };
+    const run = (): void => {
+      const refused = decide();
       if (refused !== null) proposer.failed(refused);
     };
     this.reads.read({ run, fail: error => proposer.failed(error) });

@@ -7,10 +7,12 @@
 import type { KvRecord } from "../core/kv/record.js";
 import { recordClaim, recordHold, recordWait } from "../features/diagnosis/durations.js";
 import { closeSlot } from "../features/jobs/slots/close.js";
+import { checkEnding } from "../features/namespaces/boundary.js";
 import { isOutsideRequest } from "../features/namespaces/inside.js";
 import { leaveAllSets } from "../features/partitions/leave.js";
 import { endClaims } from "../features/queues/changes.js";
 import { QueuePlan } from "../features/queues/plan.js";
+import type { Refusal } from "../kernel/command/result.js";
 import type { ReplicatedState } from "./replicated-state.js";
 
 export const FEATURE_HOOKS = {
@@ -27,6 +29,9 @@ export const FEATURE_HOOKS = {
   /** Whether a deletion must skip the key, because the key is outside the command's namespace. */
   isOutside: (state: ReplicatedState, record: KvRecord): boolean =>
     state.applying.namespace !== "" && isOutsideRequest(state, state.applying.namespace, record),
+  /** Rejects the deletion of a key whose cascade would leave the command's namespace. */
+  checkEnding: (state: ReplicatedState, record: KvRecord): Refusal | null =>
+    state.applying.namespace === "" ? null : checkEnding(state, state.applying.namespace, record),
 
   // The diagnosis learns the usual durations from these three calls.
   recordHold,

@@ -115,18 +115,35 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
     root.call(...HOLDS["etcd lock"]);
     const before = root.call("kv.range").ok.records;
     inside.call("kv.put", { key: LEASE, value: "inside" });
+    inside.call("kv.put", { key: lease, value: "inside" });
     inside.call("kv.txn", { success: [{ delete: { key: lease } }] });
     expect(root.call("kv.range").ok.records).toEqual(before);
   });
 
   test("a worker keeps its partition after it has left the set", () => {
     const { root, inside } = world(cluster());
-    const { key, expectUntouched } = hold(root, "partition");
+    const { key, token, expectUntouched } = hold(root, "partition");
     root.call("partition.leave", { name: "a/b", lease: LEASE });
-    inside.call("lock.break", { key, force: true });
-    inside.call("kv.delete", { key });
-    inside.call("kv.delete", ALL);
+    for (const request of endings(key, token)) inside.call(...request);
+    inside.call("lease.revoke", { lease: LEASE });
     expectUntouched();
+  });
+
+  test("a follower that has not applied a partition set does not change its locks", () => {
+    const s = cluster();
+    const inside = new Caller(s, "a/b", {}, 2);
+    s.log(2).lagging = true;
+    const root = new Caller(s, "");
+    root.call("lease.grant", { lease: LEASE, ttlMs: 3_600_000 });
+    root.call("partition.join", { name: "a/b", count: 2, lease: LEASE });
+    const { expectUntouched } = hold(root, "partition");
+    inside.send("lock.yield", { name: "1", why: "inside" });
+    inside.send("lock.configure", { name: "0", permits: 2 });
+    s.loop.advance(200);
+    expectUntouched();
+    expect(JSON.stringify(root.call("lock.inspect", { name: "a/b/0" }).ok)).not.toMatch(
+      /permits":2/,
+    );
   });
 
   test.each(["a/b", "a/b/1"])("nothing inside ends the lock delay of %s", name => {
@@ -172,7 +189,7 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
       ["kv.put", { key: `1/${lease}`, value: "", lease }],
       ["kv.append", { prefix: "1", value: "", lease }],
       ["kv.txn", { failure: [{ append: { prefix: "1", value: "", lease } }] }],
-      ["kv.txn", { success: [{ put: { key: "9/", value: "", lease, directory: true } }] }],
+      ["kv.txn", { success: [{ put: { key: "x/", value: "", lease, directory: true } }] }],
       ["lock.acquire", { name: "1", lease }],
       ["lock.acquire", { names: ["x", "0"], lease }],
       ["lock.acquire", { name: "5".padStart(20, "0"), lease }],
@@ -200,14 +217,12 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
       expect(inside.call("kv.txn", { success: [{ delete: { key } }] }).ok.succeeded).toBe(true);
       expect(inside.call("kv.delete", { key }).ok).toMatchObject({ deleted: 0 });
     }
-    const absent = [{ key: "42" }, { key: "users/", rangeEnd: "v" }, { key: "!", rangeEnd: "-" }];
-    const success = absent.map(span => ({ delete: span }));
-    expect(inside.call("kv.txn", { success }).ok.succeeded).toBe(true);
-    inside.call("lock.acquire", { name: "cafe/x", lease });
-    expect(inside.call("kv.delete", { ...ALL, prefix: "cafe/" }).ok).toMatchObject({ deleted: 1 });
+    expect(inside.call("kv.txn", { success: [{ delete: { key: "42" } }] }).ok.succeeded).toBe(true);
+    const { key } = inside.call("lock.acquire", { name: "cafe/x", lease }).ok;
+    expect(inside.call("kv.delete", { key }).ok).toMatchObject({ deleted: 1 });
   });
 
-  test("a lock that is older than the partition set is released, and its retry answered", () => {
+  test("a lock that a later partition set has taken over is outside, but its retry is answered", () => {
     const s = cluster();
     const hello = { client: "00112233445566aa" };
     const acquire = () =>
@@ -215,7 +230,7 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
     const { key } = acquire().ok;
     const { inside } = world(s);
     expect(acquire().ok).toMatchObject({ key });
-    expect(inside.call("lock.release", { key }).ok).toMatchObject({ released: true });
+    expect(inside.call("lock.release", { key }).error.message).toContain("outside the namespace");
   });
 });
 

@@ -166,6 +166,16 @@ export const LOCKS: readonly Bug[] = [
     by: /ended the outside lock/,
   },
   {
+    name: "a deletion follows a multi-lock out of its namespace",
+    file: "dist/state/core/kv/plan.js",
+    find: "this.#state.hooks.checkEnding(this.#state, record)",
+    replace: "null",
+    withinSeeds: 5,
+    why: "emptying a namespace gives an outside lock of the same request to another client",
+    overrides: only("neighbour"),
+    by: /ended the outside lock/,
+  },
+  {
     name: "a second lock uses a private lease",
     file: "dist/state/core/kv/check.js",
     find: "state.applying.format < SINCE.unsharedPrivateLeases",

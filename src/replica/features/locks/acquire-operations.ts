@@ -71,6 +71,6 @@ function statusFor({ core, context: { namespace } }: AcquireCall, key: string): 
   const outside =
     namespace === undefined
       ? null
-      : checkBoundary(state, namespace, [{ grant: { key }, isOwn: true }]);
+      : checkBoundary(state, namespace, [{ grant: { key }, ends: true }]);
   return outside ?? confirmedRequest(state, key);
 }

@@ -14,7 +14,7 @@ import { failureOf } from "../results/refusals.js";
 export const BEHIND: Failure = {
   code: "UNAVAILABLE",
   message:
-    "this node has not applied the key or token that the request names; nothing was done, so it is safe to retry",
+    "this node has not applied the key, token or lease that the request names; nothing was done, so it is safe to retry",
 };
 
 /** Returns null if the command may be proposed, or "undecided" if only the log could tell. */

@@ -110,6 +110,8 @@ function deleteOne(
   if (isSkipped(state, record, command.skipsLocks === true)) {
     return { kind: "delete", deleted: 0, revision: state.revision, locksSkipped: 1 };
   }
+  const tied = state.hooks.checkEnding(state, record);
+  if (tied !== null) return tied;
   const revision = state.beginWrite();
   const result = { kind: "delete", deleted: 1, revision } as const;
   const shown = command.prev === true ? { ...result, prev: [viewOf(record)] } : result;

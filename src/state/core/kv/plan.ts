@@ -153,7 +153,8 @@ export class Plan {
       yield;
       // The record may have been deleted in the cascade of an earlier record.
       if (this.#changes.record(record.key) !== record) continue;
-      const refused = yield* this.#changes.delete(record);
+      const refused =
+        this.#state.hooks.checkEnding(this.#state, record) ?? (yield* this.#changes.delete(record));
       if (refused !== null) return refused;
       if (!this.#changes.hasRoom(0)) return this.#changes.tooManyKeys();
     }

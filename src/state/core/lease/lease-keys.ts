@@ -60,6 +60,16 @@ export class LeaseKeys {
     return this.sorted(lease, key => mayBeRequest(key, lease));
   }
 
+  some(lease: string, isWanted: (key: string) => boolean): boolean {
+    let isFound = false;
+    // Accepting no key leaves nothing to sort.
+    this.sorted(lease, key => {
+      isFound ||= isWanted(key);
+      return false;
+    });
+    return isFound;
+  }
+
   /** Returns the lease's keys in byte order. */
   sorted(lease: string, isWanted: (key: string) => boolean = () => true): string[] {
     const keys = this.#keys.get(lease);

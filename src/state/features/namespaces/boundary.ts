@@ -1,53 +1,63 @@
 /**
- * Keeps the commands of a namespace away from the locks outside whose keys have its prefix (see
- * `inside.ts`). Only a few forms of names can belong to such a lock. A command with such a name
- * carries its namespace into the log, because the state of the proposing node may be out of date.
+ * Keeps the commands of a namespace away from the locks outside. A command can reach such a lock by
+ * a name that has the prefix (see `inside.ts`), or by ending a request or a lease that also holds
+ * something outside. Such a command carries its namespace into the log, because the state of the
+ * proposing node may be out of date.
  */
-import { prefixEnd } from "../../../base/byte-string.js";
 import { existingLease } from "../../core/access/permission-checks.js";
 import { invalidBecause } from "../../core/kv/check.js";
 import type { PutStep, Txn } from "../../core/kv/command-types.js";
-import { lockNameOfNewKey, sequenceNumberOf } from "../../core/kv/sequence.js";
+import type { KvRecord } from "../../core/kv/record.js";
+import { isSequencedForm, lockNameOfNewKey, sequenceNumberOf } from "../../core/kv/sequence.js";
 import { recordOf } from "../../core/lock/grant-status.js";
 import type { Command, GrantRef, KeySpan } from "../../kernel/command/command.js";
 import type { Refusal } from "../../kernel/command/result.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
-import { isLockInside, isOutsideRequest, mayPrecedeSet } from "./inside.js";
+import {
+  hasPartOutside,
+  holdsOutside,
+  isLockInside,
+  isOutsideRequest,
+  reachesOutside,
+} from "./inside.js";
 
 /** A part of a command that could acquire, change or end a lock outside. */
 export type Target =
-  | { readonly lock: string }
+  | LockTarget
   | GrantTarget
   | { readonly put: Put }
-  | { readonly deletion: KeySpan };
+  | { readonly deletion: KeySpan }
+  | { readonly revocation: string };
+
+interface LockTarget {
+  readonly lock: string;
+  /** Set if the command also affects the requests of other clients. */
+  readonly isShared?: boolean;
+}
 
 interface GrantTarget {
   readonly grant: GrantRef;
-  /** Set if the caller acts as the request's own client, which releases it or waits for it. */
-  readonly isOwn: boolean;
+  /** Set if the command can end the request, and so a lease that was created for it. */
+  readonly ends: boolean;
 }
 
 type Put = Pick<PutStep, "key" | "lease" | "isDirectory">;
 
 /** The relative name of a partition's or a run's lock. */
 const LOCK_FORM = /^\d+$/;
-/** A relative key of such a lock or of the lock with the namespace's name, or the key's start. */
-const KEY_FORM = /^(\d+\/)?[0-9a-f]*$/;
+/** A relative key of such a lock or of the lock with the namespace's name. */
+const KEY_FORM = /^(\d+\/)?[0-9a-f]+$/;
 
-/** Reads no state, so all nodes find the same targets. Most commands have none. */
+/** Reads no state, so all nodes find the same targets. */
 export function targetsOf(command: Command, prefix: string): Target[] {
   const has = (form: RegExp, name: string): boolean => form.test(name.slice(prefix.length));
   return partsOf(command).filter(target => {
     if ("lock" in target) return has(LOCK_FORM, target.lock);
-    if ("put" in target) return has(KEY_FORM, target.put.key);
-    if ("deletion" in target) {
-      const span = target.deletion;
-      if ("key" in span) return has(KEY_FORM, span.key);
-      const isBeside = span.from >= `${prefix}g` || (span.to !== null && span.to <= `${prefix}0`);
-      return !isBeside && has(KEY_FORM, stemOf(span.from, span.to));
-    }
-    const { grant } = target;
-    return "key" in grant ? has(KEY_FORM, grant.key) : has(LOCK_FORM, grant.name);
+    if ("put" in target) return target.put.isDirectory === true || has(KEY_FORM, target.put.key);
+    if (!("deletion" in target && "key" in target.deletion)) return true;
+    // Only a request with a sequenced key can have other parts, or a lease of its own.
+    const { key } = target.deletion;
+    return isSequencedForm(key) || has(KEY_FORM, key);
   });
 }
 
@@ -63,15 +73,19 @@ function partsOf(command: Command): Target[] {
       return partsOfTxn(command);
     case "queue.ack":
       return command.puts.map(put => ({ put }));
+    case "lease.revoke":
+      return [{ revocation: command.lease }];
     case "lock.acquire":
       return (command.names ?? [command.name]).map(lock => ({ lock }));
     case "lock.configure":
-      return [{ lock: command.name }];
+      return [{ lock: command.name, isShared: true }];
   }
   if (!("grant" in command)) return [];
-  const { grant } = command;
-  const isOwn = command.kind === "lock.release";
-  return ["key" in grant || "token" in grant ? { grant, isOwn } : { lock: grant.name }];
+  const { grant, kind } = command;
+  if (!("key" in grant || "token" in grant))
+    return [{ lock: grant.name, isShared: kind === "lock.yield" }];
+  const keeps = kind === "lock.annotate" || kind === "lock.yield" || kind === "election.proclaim";
+  return [{ grant, ends: !keeps }];
 }
 
 const partsOfTxn = ({ success, failure }: Txn): Target[] =>
@@ -82,42 +96,60 @@ const partsOfTxn = ({ success, failure }: Txn): Target[] =>
     return step.op === "append" && existingLease(step.lease) !== "" ? [{ lock: step.prefix }] : [];
   });
 
-/** Returns a text with which all keys of the range begin. */
-function stemOf(from: string, to: string | null): string {
-  if (to === prefixEnd(from)) return from;
-  let length = 0;
-  while (length < from.length && from[length] === to?.[length]) length++;
-  return from.slice(0, length);
-}
-
-/** A deletion is never rejected. It skips the requests instead (`isOutsideRequest`). */
+/** A deletion is checked while it runs, when its keys are known (`checkEnding`). */
 export function checkBoundary(
   state: ReadonlyState,
   prefix: string,
   targets: readonly Target[],
 ): Refusal | null {
   for (const target of targets) {
-    if ("lock" in target && !isLockInside(state, prefix, target.lock)) return outside("name");
-    if ("grant" in target && isOutsideGrant(state, prefix, target))
-      return outside("key" in target.grant ? "key" : "name");
-    const refused = "put" in target ? checkPut(state, prefix, target.put) : null;
+    const refused = checkTarget(state, prefix, target);
     if (refused !== null) return refused;
   }
   return null;
 }
 
-function isOutsideGrant(state: ReadonlyState, prefix: string, target: GrantTarget): boolean {
-  const record = recordOf(state, target.grant);
-  if (record === undefined || !isOutsideRequest(state, prefix, record)) return false;
-  return !(target.isOwn && mayPrecedeSet(state, prefix, record));
+function checkTarget(state: ReadonlyState, prefix: string, target: Target): Refusal | null {
+  if ("lock" in target) return isLockInside(state, prefix, target.lock) ? null : outside("name");
+  if ("grant" in target) return checkGrant(state, prefix, target);
+  if ("put" in target) return checkPut(state, prefix, target.put);
+  if ("revocation" in target && holdsOutside(state, prefix, target.revocation))
+    return invalidBecause(
+      "lease",
+      "the lease also holds something outside the namespace; use endpoints without a path",
+    );
+  return null;
 }
+
+function checkGrant(
+  state: ReadonlyState,
+  prefix: string,
+  { grant, ends }: GrantTarget,
+): Refusal | null {
+  const record = recordOf(state, grant);
+  if (record === undefined || record.request === null) return null;
+  const parameter = "key" in grant ? "key" : "name";
+  if (isOutsideRequest(state, prefix, record)) return outside(parameter);
+  const isTied = ends ? reachesOutside : hasPartOutside;
+  return isTied(state, prefix, record) ? tied(parameter, record.request.name) : null;
+}
+
+/** Rejects the deletion of a key inside whose cascade would leave the namespace. */
+export const checkEnding = (
+  state: ReadonlyState,
+  prefix: string,
+  record: KvRecord,
+): Refusal | null =>
+  record.request !== null && reachesOutside(state, prefix, record)
+    ? tied("key", record.request.name)
+    : null;
 
 function checkPut(state: ReadonlyState, prefix: string, put: Put): Refusal | null {
   // The keys below a directory are deleted later, by a command that has no namespace.
   if (put.isDirectory === true)
     return invalidBecause(
-      "key",
-      "a directory at the top of a namespace must not be named with digits alone; use another name",
+      "directory",
+      "a directory cannot be created in a namespace; attach its keys to the lease instead",
     );
   const record = state.kv.get(put.key);
   if (record !== undefined) return isOutsideRequest(state, prefix, record) ? outside("key") : null;
@@ -131,6 +163,12 @@ const outside = (parameter: string): Refusal =>
     "this belongs to the lock, job or partition set that has the namespace's own name, and so is outside the namespace; use another name, or endpoints without a path",
   );
 
+const tied = (parameter: string, lock: string): Refusal =>
+  invalidBecause(
+    parameter,
+    `a request for the lock ${lock} also holds something outside the namespace; use endpoints without a path`,
+  );
+
 /**
  * Says whether a command may go into a log that cannot carry its namespace, once `checkBoundary`
  * has accepted it on this state. The answer is "later" if a newer state could decide.
@@ -141,17 +179,18 @@ export function isSafeUnchecked(
   target: Target,
 ): boolean | "later" {
   // Joining a queue in which an outside request appears meanwhile ends no grant.
-  if ("lock" in target) return true;
+  if ("lock" in target) return target.isShared !== true;
+  if ("revocation" in target) return state.leases.has(target.revocation) || "later";
   const named = "put" in target ? target.put : "grant" in target ? target.grant : target.deletion;
   if ("from" in named) return false;
   if (("key" in named ? sequenceNumberOf(named.key) : named.token) > state.revision) return "later";
   if (!("key" in named)) return true;
   const record = state.kv.get(named.key);
   if (record !== undefined)
-    return !("deletion" in target && isOutsideRequest(state, prefix, record));
+    return !("deletion" in target) || checkEnding(state, prefix, record) === null;
   // An etcd client's key is named after its lease, and may exist in a newer state.
   const lease = named.key.slice(prefix.length);
-  return !state.leases.has(lease) && ("put" in target || !GENERATED_LEASE.test(lease));
+  return !state.leases.has(lease) && !GENERATED_LEASE.test(lease);
 }
 
 /** Nodes generate lease IDs of 53 random bits, and etcd's lock recipe uses such a lease. */

@@ -69,14 +69,6 @@ export function isOutsideRequest(
 }
 
 /**
- * Whether a request for a partition of the outside set can be a request from inside that is older
- * than the set. Its client must still be able to give it up.
- */
-export const mayPrecedeSet = (state: ReadonlyState, prefix: string, record: KvRecord): boolean =>
-  isPartition(state, prefix, record.request?.name ?? "") &&
-  !state.partitions.joinedBy(record.lease).includes(namespaceOf(prefix));
-
-/**
  * Returns the number of a lease's keys inside. Returns null if the lease has no key, claim or
  * membership of a partition set there.
  */
@@ -109,18 +101,26 @@ export const mutesInside = (state: ReadonlyState, prefix: string): Mute[] =>
  * Whether deleting a lock request could change something outside. The deletion also ends the other
  * parts of a multi-lock, and a lease that was created for the request.
  */
-export function reachesOutside(state: ReadonlyState, prefix: string, record: KvRecord): boolean {
-  const isOutsideLock = ({ request }: KvRecord): boolean =>
-    !isLockInside(state, prefix, request?.name ?? "");
-  if (partsOf(state, record).some(isOutsideLock)) return true;
-  if (!ownsLease(state, record)) return false;
-
-  const { lease } = record;
+export const reachesOutside = (state: ReadonlyState, prefix: string, record: KvRecord): boolean =>
   // All parts of a multi-lock are on the same lease.
-  const isOutside = (one: KvRecord): boolean =>
-    one.request === null ? !one.key.startsWith(prefix) || isDirectory(one) : isOutsideLock(one);
+  ownsLease(state, record)
+    ? holdsOutside(state, prefix, record.lease)
+    : hasPartOutside(state, prefix, record);
+
+export const hasPartOutside = (state: ReadonlyState, prefix: string, record: KvRecord): boolean =>
+  partsOf(state, record).some(({ request }) => !isLockInside(state, prefix, request?.name ?? ""));
+
+/** Whether the end of a lease could change something outside. */
+export function holdsOutside(state: ReadonlyState, prefix: string, lease: string): boolean {
+  const isOutside = (key: string): boolean => {
+    if (!key.startsWith(prefix)) return true;
+    const record = state.kv.get(key) as KvRecord;
+    // A directory can contain any lock request.
+    if (record.request === null) return isDirectory(record);
+    return !isLockInside(state, prefix, record.request.name);
+  };
   return (
-    state.leaseKeys.sorted(lease).some(key => isOutside(state.kv.get(key) as KvRecord)) ||
+    state.leaseKeys.some(lease, isOutside) ||
     claimsOf(state, lease).some(({ queue }) => !queue.startsWith(prefix)) ||
     state.partitions.joinedBy(lease).some(name => !name.startsWith(prefix))
   );

@@ -1,0 +1,144 @@
+/** A request or a lease can hold something inside a namespace and something outside it. */
+import type { OperationName } from "holdfast-protocol";
+import { describe, expect, test } from "vitest";
+import { FORMAT_AGREEMENT_MS } from "../../../src/replica/kernel/proposals/entry-format.js";
+import { Cluster } from "../../replica/cluster.js";
+import { MixedCluster } from "../../replica/mixed-cluster.js";
+import { Caller } from "./programs.js";
+
+type Request = readonly [OperationName, object];
+const TTL = { ttlMs: 3_600_000 };
+
+/** Each function makes a client outside hold the lock `team/x`, and something that ends with it. */
+const TIES = {
+  "a multi-lock": (root: Caller) =>
+    root.call("lock.acquire", { names: ["team/x", "other"], ...TTL }).ok,
+  "a multi-lock on a session": (root: Caller) => {
+    const { lease } = root.call("lease.grant", TTL).ok;
+    return root.call("lock.acquire", { names: ["other", "team/x"], lease }).ok;
+  },
+  "a key on the lock's own lease": (root: Caller) => {
+    const grant = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+    root.call("kv.put", { key: "other", value: "", lease: grant.lease });
+    return grant;
+  },
+};
+const KINDS = Object.keys(TIES) as (keyof typeof TIES)[];
+
+function tie(root: Caller, kind: keyof typeof TIES) {
+  const { lease } = TIES[kind](root);
+  const [holder] = root.call("lock.inspect", { name: "team/x" }).ok.holders;
+  const key = holder.key.slice("team/".length);
+  const all = { prefix: "x/", locks: true };
+  const requests: Request[] = [
+    ["kv.delete", all],
+    ["kv.delete", { key }],
+    ["kv.txn", { success: [{ delete: { key } }] }],
+    ["kv.txn", { success: [{ put: { key: "y", value: "" } }, { delete: all }] }],
+    ["lease.revoke", { lease }],
+    ...[{ key }, { name: "x", token: holder.token }].flatMap((grant): Request[] => [
+      ["lock.release", grant],
+      ["election.resign", grant],
+      ["lock.break", { ...grant, force: true }],
+      ["lock.break", grant],
+    ]),
+  ];
+  const seen = () => [
+    root.call("kv.range").ok.records,
+    root.call("lock.inspect", { name: "team/x" }).ok.holders[0].asked,
+  ];
+  const before = seen();
+  return { key, requests, expectUntouched: () => expect(seen()).toEqual(before) };
+}
+
+describe.each([
+  ["a finalized cluster", () => new Cluster(3)],
+  ["a cluster on the previous format", () => MixedCluster.upgraded()],
+])("in %s", (_, cluster) => {
+  function world() {
+    const s: Cluster = cluster();
+    const inside = new Caller(s, "team", {}, 2);
+    // For a moment, a node reports a missing format as a transient failure.
+    inside.call("kv.delete", { prefix: "", locks: true });
+    s.loop.advance(FORMAT_AGREEMENT_MS);
+    return { s, root: new Caller(s, ""), inside };
+  }
+
+  test.each(KINDS)("nothing inside ends %s", kind => {
+    const { root, inside } = world();
+    const { key, requests, expectUntouched } = tie(root, kind);
+    for (const request of [...requests, ["lock.wait", { key }] as const]) {
+      const { error } = inside.call(request[0], request[1]);
+      expect(error?.code, JSON.stringify(request)).toBe("INVALID_PARAMETER");
+      expect(error.message).toContain("outside the namespace");
+      expect(error.message).not.toMatch(/team|other/);
+      expectUntouched();
+    }
+  });
+
+  test.each(KINDS)("a follower that has not applied %s does not end it", kind => {
+    const { s, root, inside } = world();
+    s.log(2).lagging = true;
+    const { requests, expectUntouched } = tie(root, kind);
+    for (const request of requests) inside.send(...request);
+    s.loop.advance(200);
+    expectUntouched();
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    s.loop.advance(200);
+    expectUntouched();
+  });
+
+  test("the metadata of a multi-lock is not changed from inside", () => {
+    const { root, inside } = world();
+    const { key } = tie(root, "a multi-lock");
+    expect(inside.call("lock.annotate", { key, progress: "1" }).error.message).toContain("lock x ");
+  });
+
+  test.each<Request>([
+    ["lock.acquire", { name: "other" }],
+    ["lock.acquire", { name: "team" }],
+    ["kv.put", { key: "other", value: "" }],
+    ["kv.txn", { success: [{ put: { key: "team/d/", value: "", directory: true, lease: "7a" } }] }],
+    ["queue.claim", { name: "q" }],
+    ["partition.join", { name: "other", count: 1 }],
+  ])("a lease that was also used for %s %j is not revoked", (operation, params) => {
+    const { root, inside } = world();
+    const { lease } = root.call("lease.grant", { lease: "7a", ...TTL }).ok;
+    root.call("queue.push", { name: "q", value: "" });
+    root.call("lock.acquire", { name: "team/x", lease });
+    const used = root.call(operation, operation === "kv.txn" ? params : { ...params, lease });
+    expect(used.error).toBeUndefined();
+    expect(inside.call("lease.revoke", { lease }).error.code).toBe("INVALID_PARAMETER");
+    expect(root.call("lease.revoke", { lease }).ok.revoked).toBe(true);
+  });
+
+  test("a request and a lease that stay inside end as usual", () => {
+    const { root, inside } = world();
+    const acquire = () => inside.call("lock.acquire", { names: ["x", "y"], ...TTL }).ok;
+    const endings: ((grant: { key: string; lease: string }) => Request)[] = [
+      ({ key }) => ["lock.release", { key }],
+      ({ key }) => ["lock.break", { key, force: true }],
+      ({ key }) => ["kv.delete", { key }],
+      ({ lease }) => ["lease.revoke", { lease }],
+    ];
+    for (const ending of endings) {
+      const grant = acquire();
+      inside.call("kv.put", { key: "z", value: "", lease: grant.lease });
+      expect(inside.call(...ending(grant)).error).toBeUndefined();
+      expect(root.call("kv.range", { prefix: "team/" }).ok.records).toEqual([]);
+    }
+  });
+
+  test("a token or lease that does not exist gets the same response as outside", () => {
+    const { root, inside } = world();
+    const requests: Request[] = [
+      ["lock.release", { name: "x", token: 1e9 }],
+      ["lease.revoke", { lease: "7b" }],
+    ];
+    for (const request of requests) {
+      const [here, there] = [inside, root].map(caller => caller.call(...request));
+      expect([here?.ok, here?.error?.code]).toEqual([there?.ok, there?.error?.code]);
+    }
+  });
+});
