@@ -75,8 +75,7 @@ const permit = (prefix: string, ...verbs: readonly (keyof typeof VERB_BIT)[]): A
 });
 
 /** Rights are enforced; ana may lock below `a/`, and work on the queue `q`. */
-function enforced(): World {
-  const world = new World();
+function enforced(world = new World()): World {
   for (const user of ["root", "ana"]) world.change({ kind: "user.add", user, password: "" });
   world.change({ kind: "role.add", role: "r" });
   world.change(permit("a/", "lock"));
@@ -127,6 +126,21 @@ describe("a lock whose holder loses", () => {
     expect(holder).toMatchObject({ lease: "1", asked: { breaks: true } });
     expect(JSON.stringify(world.pass(2))).toContain('"isDenied":true');
     expect(world.held("a/1")).toEqual(["2"]);
+  });
+
+  test("its role loses a lengthened lease's lock on time in a full state", () => {
+    const world = enforced(new World({ maxStateBytes: 100_000 }));
+    const ana = world.user("ana");
+    world.as(ana, acquire("a/1", "1"));
+    world.as(ana, { kind: "lease.lengthen", lease: "1", ttlMs: 10 * MINUTE });
+    let n = 0;
+    while (world.as(ROOT, { kind: "kv.put", key: `k${n++}`, value: "" }).kind !== "refused");
+    while (world.as(ROOT, acquire(`b/${n++}`, `${n}`)).kind !== "refused");
+    expect(world.change({ kind: "user.revoke", user: "ana", role: "r" }).kind).not.toBe("refused");
+    world.pass(11 * MINUTE - 1);
+    expect(world.held("a/1")).toEqual(["1"]);
+    world.pass(2);
+    expect(world.held("a/1")).toEqual([]);
   });
 
   test("its role cannot gain time by lengthening its lease", () => {
@@ -348,11 +362,47 @@ function withoutRight({ machine }: World): readonly string[] {
   return found;
 }
 
+/** The holders of lengthened leases. Each relies on its TTL until it can see a break. */
+class Promises {
+  static readonly TTL_MS = 2 * MINUTE;
+  readonly #world: World;
+  readonly #grants = new Map<string, { name: string; untilMs: number }>();
+
+  constructor(world: World) {
+    this.#world = world;
+  }
+
+  get longestTtlMs(): number {
+    return this.#grants.size === 0 ? 0 : Promises.TTL_MS;
+  }
+
+  lengthen(name: string, caller: Caller): void {
+    const [lease] = this.#world.held(name);
+    if (lease === undefined || this.#grants.has(lease)) return;
+    const result = this.#world.as(caller, {
+      kind: "lease.lengthen",
+      lease,
+      ttlMs: Promises.TTL_MS,
+    });
+    if (result.kind !== "refused") this.#grants.set(lease, { name, untilMs: 0 });
+  }
+
+  check(): void {
+    const { machine, nowMs } = this.#world;
+    for (const [lease, grant] of this.#grants) {
+      const [holder] = inspectLock(machine.state, grant.name, 1).holders;
+      if (holder?.lease !== lease) expect(nowMs).toBeGreaterThanOrEqual(grant.untilMs);
+      else if (holder.asked?.breaks !== true) grant.untilMs = nowMs + Promises.TTL_MS;
+    }
+  }
+}
+
 test("whatever changes: after a minute without a loss nobody has what it has no right to", () => {
   const name = fc.constantFrom("a/1", "a/2", "b/1");
   const user = fc.constantFrom("ana", "bo");
   const step = fc.oneof(
     fc.record({ take: name, by: user }),
+    fc.record({ lengthen: name, by: user }),
     fc.record({ role: fc.constantFrom("a/", "b/"), may: fc.boolean() }),
     fc.record({ user, has: fc.boolean() }),
     fc.record({ isThere: fc.boolean(), user }),
@@ -363,8 +413,10 @@ test("whatever changes: after a minute without a loss nobody has what it has no 
     fc.property(fc.array(step, { maxLength: 40 }), steps => {
       const world = enforced();
       let leases = 0;
+      const promises = new Promises(world);
       for (const one of steps) {
         if ("take" in one) world.as(world.user(one.by), acquire(one.take, `${++leases}`));
+        else if ("lengthen" in one) promises.lengthen(one.lengthen, world.user(one.by));
         else if ("role" in one) world.change(permit(one.role, one.may ? "lock" : "read"));
         else if ("has" in one)
           world.change({
@@ -380,11 +432,12 @@ test("whatever changes: after a minute without a loss nobody has what it has no 
           );
         else if ("mode" in one) world.change({ kind: "auth.configure", mode: one.mode });
         else world.pass(one.ms);
+        promises.check();
       }
       const again = new World();
       again.machine = restored(world.machine, 61);
       again.nowMs = world.nowMs;
-      for (const each of [world, again]) each.pass(MINUTE);
+      for (const each of [world, again]) each.pass(MINUTE + promises.longestTtlMs);
       expect(again.machine.hash()).toBe(world.machine.hash());
       if (world.machine.access.mode === "on") expect(withoutRight(world)).toEqual([]);
     }),
