@@ -19,8 +19,8 @@ export const QUIET_MS = 60_000;
 
 export interface RestoreEntryOptions {
   /**
-   * How long the cluster grants no locks. Null means the longest TTL of any lease that holds a lock
-   * or a queue item, but at least a minute.
+   * How long the cluster grants no locks. Null means the longest TTL of any current or recent
+   * holder of a lock or a queue item, but at least a minute.
    */
   readonly quietMs: number | null;
   readonly keepsSequences?: boolean;

@@ -48,8 +48,8 @@ export const DISCOVERY_FLAGS = [
 
 export interface RestoreOptions {
   /**
-   * How long the restored cluster grants no locks. Null means the longest TTL of any holder of a
-   * lock or a queue item in the backup, but at least a minute and at least the node's setting.
+   * How long the restored cluster grants no locks. Null means the longest TTL of any current or
+   * recent holder in the backup, but at least a minute and at least the node's setting.
    */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;

@@ -12,6 +12,7 @@ import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { REVOKED_BY } from "../access/revocations.js";
 import { countRecord, leaseBytes } from "../budget/size.js";
 import { EndedLease } from "../lease/lease.js";
+import { recordTtl } from "../lease/recent-ttls.js";
 import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
 import { type Blame, EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";
@@ -148,6 +149,7 @@ function reportChange(
 
 function enterQueue(state: ReplicatedState, record: KvRecord, request: LockRequest): void {
   const queue = indexRequest(state, record, request);
+  recordTtl(state, record.lease);
   // A request that was granted on creation needs no check for grants at the end of the command.
   if (!request.granted) state.touch(queue);
 }

@@ -8,6 +8,7 @@ import type { CommandResult } from "../../kernel/command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../../machine/replicated-state.js";
 import { checkLease, invalid, invalidBecause } from "../kv/check.js";
 import { imposedDeadlines } from "./hold-deadlines.js";
+import { recordTtl } from "./recent-ttls.js";
 import { checkNotRestored } from "./restored.js";
 
 export function applyLeaseLengthen(
@@ -27,6 +28,8 @@ export function applyLeaseLengthen(
 
   const lease = before.lengthened(ttlMs, state.appliedIndex);
   state.leases.set(id, lease);
+  if (state.leaseKeys.requests(id).length > 0 || state.workQueues.countClaims(id) > 0)
+    recordTtl(state, id);
   state.applying.out.leaseLengthened?.(lease);
   return { kind: "leaseLengthened", lease: id, ttlMs };
 }

@@ -13,6 +13,7 @@ import {
   checkOwnerAndLabels,
   newLease,
 } from "../../core/lease/lease-commands.js";
+import { recordTtl } from "../../core/lease/recent-ttls.js";
 import { ByteBudget } from "../../kernel/byte-budget.js";
 import type { CommandOf } from "../../kernel/command/command.js";
 import { type CommandResult, refuse } from "../../kernel/command/result.js";
@@ -70,6 +71,7 @@ export function applyQueueClaim(
   if (full !== null) return full;
 
   if (made !== null) addLease(state, made);
+  recordTtl(state, id);
   const token = workQueues.counter + 1;
   const count = take(state, queue, id, Math.min(maxItems, claimsThatFit(state)));
   if (settings.rateLimit !== undefined)

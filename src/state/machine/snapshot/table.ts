@@ -14,7 +14,14 @@ import { PARTITION_SETS } from "../../features/partitions/snapshot.js";
 import { SEQUENCES } from "../../features/queues/sequences/snapshot.js";
 import { WORK_QUEUES } from "../../features/queues/snapshot.js";
 import type { Section } from "../../kernel/snapshot/section.js";
-import { IDENTITY, LAST_RESTORE, PENDING_JUMP, QUIET_TIME, SKIPPED } from "../system/snapshot.js";
+import {
+  IDENTITY,
+  LAST_RESTORE,
+  PENDING_JUMP,
+  QUIET_TIME,
+  RECENT_TTLS,
+  SKIPPED,
+} from "../system/snapshot.js";
 import { RESPONSES } from "./dedup.js";
 
 export const SECTIONS: readonly Section[] = [
@@ -30,6 +37,7 @@ export const SECTIONS: readonly Section[] = [
   PENDING_JUMP,
   LAST_RESTORE,
   IDENTITY,
+  RECENT_TTLS,
   WORK_QUEUES,
   SEQUENCES,
   ACCESS_CONTROL,

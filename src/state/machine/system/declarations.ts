@@ -52,8 +52,8 @@ export const SYSTEM = {
       keepsSequences: either<boolean>(1, false, true),
       /**
        * If set, `quietMs` is a minimum. The quiet time is extended to cover any earlier quiet time,
-       * and the longest TTL of any lease that holds a lock or an item. If not set, the operator's
-       * `quietMs` is used as given.
+       * and the TTLs of holders (`longestHoldMs`). If not set, the operator's `quietMs` is used as
+       * given.
        */
       coversLeases: option(2),
       /** If set, each sequence issues numbers only once it has been set. */

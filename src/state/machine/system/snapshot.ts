@@ -1,8 +1,9 @@
 /**
- * Stores the cluster's ID, the effects of a restore, the skipped commands and the postponed work in
- * a snapshot.
+ * Stores the cluster's ID, the recent TTLs, the effects of a restore, the skipped commands and the
+ * postponed work in a snapshot.
  */
 
+import { recentTtls } from "../../core/lease/recent-ttls.js";
 import { count, type Field, list, struct, yesOrNo } from "../../kernel/command/field.js";
 import { storedText } from "../../kernel/snapshot/fields.js";
 import { ITEM } from "../../kernel/snapshot/format.js";
@@ -44,6 +45,17 @@ export const QUIET_TIME: Section = {
   ],
   load: ({ quietTime }, read) => ({
     [ITEM.quietTime]: from => Object.assign(quietTime, read(quietRecord, from)),
+  }),
+};
+
+export const RECENT_TTLS: Section = {
+  parts: ({ recentTtls: recent }, out) => [
+    out.one(recent.currentMs > 0, ITEM.recentTtls, into => recentTtls.write(into, recent)),
+  ],
+  load: (state, read) => ({
+    [ITEM.recentTtls]: from => {
+      state.recentTtls = read(recentTtls, from);
+    },
   }),
 };
 
