@@ -149,7 +149,7 @@ export class Disasters {
   #entry(wallMs: number, isForced: boolean): { entry: Uint8Array; quietMs: number } {
     const { plan, random } = this.#site;
     const quietMs = {
-      covers: MAX_TTL_MS + random.below(1_000),
+      covers: plan.holder === "late" ? null : MAX_TTL_MS + random.below(1_000),
       shortened: null,
       tooShort: random.below(500),
     }[plan.quiet];

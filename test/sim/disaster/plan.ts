@@ -15,6 +15,7 @@ const VALUES = {
   format: ["newest", "previous"],
   tenants: ["off", "on"],
   hold: ["short", "long"],
+  holder: ["usual", "late"],
 } as const;
 
 type Parameter = keyof typeof VALUES;
@@ -31,11 +32,13 @@ export const DISASTER_HELP = PARAMETERS.map(
   name => `${name}=${[...new Set(VALUES[name])].join("|")}`,
 );
 
-/** Draws the parameters that `given` leaves open. A long hold is a run of its own, on request. */
+/** Draws the parameters that `given` leaves open. A long hold and a late holder run on request. */
 export function drawDisaster(random: Random, given: Partial<DisasterPlan>): DisasterPlan {
   const drawn = PARAMETERS.map(name => [name, VALUES[name][random.below(VALUES[name].length)]]);
   const hold = given.hold === "long" ? { sequences: "hold" } : { hold: "short" };
-  return { ...Object.fromEntries(drawn), ...given, ...hold };
+  const holder =
+    given.holder === "late" ? { format: "newest", quiet: "covers" } : { holder: "usual" };
+  return { ...Object.fromEntries(drawn), ...given, ...hold, ...holder };
 }
 
 /** Parses the value of `--disaster`, such as `any` or `first=force,outage=short`. */

@@ -5,6 +5,7 @@ import { listLocks } from "../../../src/state/index.js";
 import type { Simulation } from "../verdict.js";
 import { Disasters } from "./disasters.js";
 import { invoicer, seeder } from "./invoice-program.js";
+import { playLateHolder } from "./late-holder.js";
 import { candidate, locker, observer } from "./lock-programs.js";
 import { playLongHold } from "./long-hold.js";
 import { Mishaps } from "./mishaps.js";
@@ -31,6 +32,7 @@ export function disasterOf(seed: number, wanted: Partial<DisasterPlan>): Simulat
     world: site,
     play() {
       site.note(`disaster: ${formatDisaster(site.plan)}`);
+      if (site.plan.holder === "late") return playLateHolder(site);
       return site.plan.hold === "long" ? playLongHold(site) : new DisasterRun(site).whole();
     },
     finish(violation) {

@@ -130,6 +130,15 @@ export const RESTORE_BUGS: readonly Bug[] = [
     by: /while it is held|issued twice/,
   },
   {
+    ...inDisaster("first=restore,holder=late"),
+    name: "restore: the quiet time forgets the TTL of a holder that has left",
+    file: "dist/state/machine/system/quiet-time.js",
+    find: "longestRecentTtlMs(state)",
+    replace: "0",
+    why: "a pipeline that started after the backup runs beside the next holder",
+    by: /two holders/,
+  },
+  {
     ...inDisaster("hold=long,format=newest", 1),
     name: "restore: dead items expire during the hold",
     file: SEQUENCES,

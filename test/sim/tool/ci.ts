@@ -32,6 +32,7 @@ const DISASTERS: readonly Task[] = [
   "first=force,second=restore,outage=long,quiet=tooShort,sequences=keep,crashes=none,format=newest",
   "first=restore,quiet=covers,hold=long,format=previous",
   "first=force,quiet=covers,hold=long,format=newest",
+  "first=restore,holder=late",
 ].map((plan, at) => {
   const tenants = at === 1 ? "on" : "off";
   return { seed: at + 1, overrides: { disaster: { ...parseDisaster(plan), tenants } } };
