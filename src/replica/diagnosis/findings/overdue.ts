@@ -16,7 +16,11 @@ export interface Overdue {
   readonly norm: string;
 }
 
-/** Returns null if `heldMs` is normal. `declaredMs` is 0 if no limit was declared. */
+/**
+ * Returns null if `heldMs` is normal. `declaredMs` is 0 if no limit was declared. In that case, a
+ * hold is a notice after twice the usual duration. While the usual duration is unknown, the longest
+ * duration takes its place.
+ */
 export function overdue(
   heldMs: number,
   declaredMs: number,

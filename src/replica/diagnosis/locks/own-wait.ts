@@ -15,6 +15,7 @@ import {
 import type { Moment } from "../findings/finding.js";
 import { ownerText } from "../findings/words.js";
 
+/** The search covers only this many of a lock's first holders and waiters. */
 const MAX_HOLDERS = 64;
 const MAX_WAITERS = 256;
 

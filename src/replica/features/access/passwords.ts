@@ -25,6 +25,7 @@ const KNOWN_FOR_MS = 300_000;
 const EXTEND_AFTER_MS = 10_000;
 const MAX_KNOWN = 10_000;
 const MAX_OF_ADDRESS = 4;
+/** Beyond this many queued checks, a login fails with `TOO_MANY_LOGINS`. */
 const MAX_OPEN_CHECKS = 256;
 /** The maximum number of logins that have joined the check of an identical login. */
 const MAX_SHARING = 20_000;

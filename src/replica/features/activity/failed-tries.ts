@@ -18,11 +18,13 @@ const MIN_HELD_MS = 60_000;
  * it again. The surveys see a longer wait as a waiter.
  */
 const MAX_TRY_MS = 15_000;
+/** A try is recent for at least this long. */
 const MIN_RECENT_MS = 600_000;
 /** A try stays recent until the next try is overdue, or an hourly task's problem would flap. */
 const LATE = 1.5;
 /** A longer gap than that of a daily task suggests no further try. */
 const MAX_GAP_MS = 25 * 3_600_000;
+/** A lock whose long holds cover more than this share of its history belongs to a service. */
 const KEPT_SHARE = 0.95;
 
 interface Tries {

@@ -28,6 +28,7 @@ export const BRIEF_TERM_MS = 10_000;
 const RECOVERED_MS = 180_000;
 /** Supervisors wait for up to five minutes before a restart. */
 const MAX_GAP_MS = 600_000;
+/** The number of entries in each table of observations. A full table drops its oldest entry. */
 export const MAX_OBSERVED = 10_000;
 
 /** Consecutive terms of a lock that have failed. All times are cluster times. */

@@ -19,6 +19,7 @@ const MIN_SAMPLE = 10;
 const MIN_MINUTES = 3;
 /** Shares are compared all day, so a difference must be far beyond chance. */
 const MIN_STANDARD_ERRORS = 5;
+/** A worker that failed only some of its items has recovered after this many successes in a row. */
 const RECOVERED_AFTER_SUCCESSES = 20;
 
 const attemptsOf = ({ done, failed }: Counts): number => done + failed;

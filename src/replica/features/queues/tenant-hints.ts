@@ -6,6 +6,7 @@
 import { maskSecrets } from "holdfast-protocol";
 import type { ClaimOutcome, TenantClaimEnd, UnlabelledPush } from "../../../state/index.js";
 
+/** The table always covers half of this number of active tenants, the most recently served. */
 export const MAX_HINTED_TENANTS = 20_000;
 const MAX_HINTED_QUEUES = 2_000;
 const MAX_ERROR_BYTES = 160;

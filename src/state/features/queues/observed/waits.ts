@@ -30,6 +30,7 @@ export interface Replacement {
   readonly nowMs: number;
 }
 
+/** A push that postpones an item by at most this long never restarts the count of its wait. */
 const MAX_DEBOUNCE_MS = 300_000;
 
 /** Work that is rescheduled far beyond its wait is not late when it becomes due again. */
