@@ -60,6 +60,10 @@ describe("the manual's search", () => {
     const QUORUM = "operating/troubleshooting.html#the-cluster-is-down-lost-quorum-no-leader";
     const CAS_LOCK = "guides/keys.html#an-exclusive-lock-by-cas-with-prevexist";
     const FAIR_LOCK = "guides/keys.html#a-fair-lock-queueing-with-sequenced-keys";
+    const CI_LOCK = "guides/shell.html#holding-a-lock-across-ci-steps";
+    const EXPORT = "guides/shell.html#exporting-and-importing-keys";
+    const WAIT = "guides/shell.html#waiting-until-a-key-exists";
+    const PREFIXED = "guides/namespaces.html#a-namespace-is-only-a-prefix";
     for (const [question, answer] of [
       ["two nodes are down", QUORUM],
       ["lost quorum", QUORUM],
@@ -86,6 +90,15 @@ describe("the manual's search", () => {
       ["list waiting jobs", "guides/queues.html#listing-and-clearing-items"],
       ["add jobs in bulk", "guides/queues.html#pushing-a-batch"],
       ["debounce a job", "guides/queues.html#debouncing-and-rescheduling"],
+      ["keep staging and production keys apart", "guides/namespaces.html#choosing-a-namespace"],
+      ["namespace prefix for all keys", PREFIXED],
+      ["use the same cluster for several environments", PREFIXED],
+      ["lock across CI steps", CI_LOCK],
+      ["GitHub Actions deploy lock", CI_LOCK],
+      ["export keys", EXPORT],
+      ["dump all keys to a file", EXPORT],
+      ["wait for a key", WAIT],
+      ["block until a key exists", WAIT],
       ["change log level", "reference/configuration.html#log-level"],
       ["HOLDFAST_SCHEDULED_DATE", "reference/cli.html#holdfast_scheduled_date"],
     ] as const) {

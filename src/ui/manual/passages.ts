@@ -73,7 +73,8 @@ const SYNONYMS = new Map(
     "folder directory recursive": "prefix",
     remove: "delete",
     delete: "remove",
-    "snapshot dump": "backup",
+    snapshot: "backup",
+    "dump download": "backup export",
     persistent: "durable",
     "ssl https": "tls",
     "auth authentication": "authentication login password",
@@ -87,6 +88,10 @@ const SYNONYMS = new Map(
     consumer: "worker",
     bulk: "batch",
     deduplicate: "dedupe",
+    "environment staging prod isolate": "namespace",
+    "github gitlab jenkins": "ci pipeline",
+    block: "wait",
+    appear: "exist",
   }).flatMap(([words, terms]) => words.split(" ").map(word => [stemmer(word), terms.split(" ")])),
 );
 
