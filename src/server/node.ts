@@ -161,6 +161,11 @@ function makeLog(
       "--hold-sequences is ignored, because this start forces no new cluster; in the quiet time " +
         "after a restore, run holdfast recovery hold-sequences instead",
     );
+  if (isForced && quietMs !== null)
+    logger.warn(
+      "--quiet-time replaces the default, which is the longest recent TTL of a lock or item; a " +
+        "holder with a longer TTL may still be working when its lock is granted again",
+    );
   const sized = withMemory(DEFAULT_LOG_LIMITS, memoryBesideHeap());
   const limits = withTiming(sized, configuration.timing ?? DEFAULT_ELECTION_TIMING);
   return createEmbeddedLog({

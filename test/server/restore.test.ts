@@ -253,6 +253,14 @@ test("an inherited quiet time is ignored if it is shorter than a holder's lease"
   const [plain, short] = [await restored({}), await restored({ quietTime: "2m" })];
   expect([short.quietMs, short.clusterId]).toEqual([300_000, plain.clusterId]);
   expect(warnings).toEqual([expect.stringContaining("in this node's settings is ignored")]);
+
+  for (const quietMs of [299_000, 300_000])
+    await restore(
+      file,
+      { dataDir: join(directory, `restored-${made++}`) },
+      { ...options, quietMs },
+    );
+  expect(warnings.slice(1)).toEqual([expect.stringContaining("shorter than the TTL of 5 min")]);
 });
 
 test("an inherited member list that differs from the backup's causes a warning", async () => {

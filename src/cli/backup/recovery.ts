@@ -93,6 +93,10 @@ const quietText = ({ quietForMs }: Restore): string =>
     ? "The quiet time has ended."
     : `The quiet time ends in ${formatDuration(quietForMs)}. Until then, the cluster grants no locks, runs or items, and issues no numbers.`;
 
+const QUIET_ADVICE =
+  "By default, the quiet time is the longest TTL that a lock or item has used in recent weeks. " +
+  "Once all programs with long TTLs have stopped, you can shorten it with holdfast recovery quiet-time.";
+
 const SET = "holdfast seq NAME --set NUMBER --after-restore";
 
 const holdAdvice = ({ own }: WholeCluster): string =>
@@ -122,6 +126,7 @@ async function showStatus(context: WholeCluster): Promise<number> {
   else if (restore === undefined) print(NEVER_RESTORED);
   else {
     const parts = [paragraph(`${restoreText(restore)} ${quietText(restore)}`)];
+    if (restore.quietForMs > 0) parts.push(paragraph(QUIET_ADVICE));
     if (restore.holdsSequences) parts.push(paragraph(holdAdvice(context)));
     else if (isRecovering && restore.jumpingSequences !== undefined)
       parts.push(paragraph(jumpText(restore.jumpingSequences)));

@@ -51,6 +51,11 @@ export function inheritedQuietMs(
   return null;
 }
 
+export const shortQuietWarning = (neededMs: number): string =>
+  `--quiet-time is shorter than the TTL of ${formatDuration(neededMs)} that a lock or item has ` +
+  "recently used, so an old holder may still be working when its lock is granted again; unless " +
+  "all old holders have stopped, delete the restored directories, and restore without the flag";
+
 export const FORCED_WARNING: string =
   "this node's settings contain --force-new-cluster, which would split the restored cluster. The " +
   "node will ignore the flag; remove it from the settings";

@@ -3,7 +3,7 @@
  * operator restores every member from the same file and member list, and then starts them all.
  */
 import { restoreDirectory } from "../../log/index.js";
-import { ENTRY_FORMAT, SILENT } from "../../state/index.js";
+import { ENTRY_FORMAT, longestHoldMs, SILENT } from "../../state/index.js";
 import { type Configuration, ConfigurationError, configurationFrom } from "../configuration.js";
 import { refuse } from "../configuration-error.js";
 import { forgetConflict } from "../conflict-marker.js";
@@ -18,7 +18,12 @@ import { memberNearby } from "../misplaced-member.js";
 import { nodeBytes, nodeChecksum, nodeClock, nodeRandom } from "../ports/index.js";
 import { readSources } from "../sources.js";
 import { rejectWindows } from "../windows.js";
-import { FORCED_WARNING, inheritedQuietMs, outdatedListWarning } from "./own-settings.js";
+import {
+  FORCED_WARNING,
+  inheritedQuietMs,
+  outdatedListWarning,
+  shortQuietWarning,
+} from "./own-settings.js";
 import { type Backup, readBackup } from "./read-backup.js";
 import { restoreEntry } from "./restore-entry.js";
 
@@ -106,6 +111,9 @@ export async function restore(
   const isFromEtcd = header.etcdRevision !== undefined;
   // A migration skips the quiet time only if its copy contains every lock.
   const keepsLeases = isFromEtcd && quietMs === 0;
+  const neededMs = longestHoldMs(machine.state);
+  if (quietMs !== null && quietMs < neededMs && !keepsLeases)
+    options.warn?.(shortQuietWarning(neededMs));
   // A copy of etcd has no sequences that could repeat a number.
   const holdsSequences =
     options.holdsSequences ?? member.holdsSequences ?? (isFromEtcd ? false : undefined);
