@@ -15,8 +15,8 @@ interface RevokeOptions extends CommonOptions {
 const HELP = `
 Several leases are revoked separately, not atomically. Their holders lose their
 locks and claims. holdfast lease list shows the owners.
-In a namespace, --owned-by selects only leases that are in use there. Revoking a
-lease also deletes any keys and locks that it has in other namespaces.`;
+In a namespace, --owned-by selects only leases that are in use there. A lease
+that also holds something outside the namespace cannot be revoked from inside.`;
 
 async function revokeOne(context: Context, lease: string): Promise<number> {
   const { client, json, print, printJson, say } = context;

@@ -13,15 +13,19 @@ import type { Leadership, ReplicatedLog } from "../../log/port/index.js";
 import {
   BASE_ENTRY_FORMAT,
   type Command,
+  checkBoundary,
   checkPermission,
   encodeCommand,
   estimateWork,
   hasStoredResponse,
+  isInsideForGood,
+  mayDeleteOutside,
   newerOption,
   type Origin,
   type RequestIdentity,
   SINCE,
   type StateMachine,
+  type Target,
   targetsOf,
 } from "../../state/index.js";
 import type { Caller, Failure } from "../coordinator/index.js";
@@ -37,8 +41,8 @@ import type { Gate } from "./gate/gate.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
 import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
-import { BEHIND, boundaryFailure } from "./proposals/old-format-boundary.js";
-import { callerOf, type Proposer } from "./proposals/proposal.js";
+import { HeldWrites } from "./proposals/held-writes.js";
+import { callerOf, type Proposer, type ProposingCall } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
 import { leaderNotUpgraded, loading, notFinalized, unavailable } from "./results/failure.js";
@@ -117,6 +121,7 @@ const invalidCommand = (kind: string, why: string): Failure => ({
 export class Kernel extends KernelParts {
   /** Installing a snapshot replaces the machine, so never keep a reference to it. */
   machine: StateMachine;
+  readonly heldWrites: HeldWrites = new HeldWrites(this.reads);
   #formatAwaitedUntilMs: number | null = null;
   /**
    * The lease that the command being applied has just created, or to which the command has just
@@ -204,9 +209,34 @@ export class Kernel extends KernelParts {
     const newer = newerOption(command, this.machine.entryFormat);
     if (newer !== null)
       return this.#notYet(newer, newerOption(command, BASE_ENTRY_FORMAT) === null);
-    const namespace = this.#namespaceFor(command, identity, proposer);
-    if (typeof namespace === "object") return this.#decideLater(command, identity, proposer);
-    return this.#submit(command, identity, proposer, namespace, repeatable, onlyInTerm);
+    const { call } = proposer;
+    const prefix = call?.context.namespace;
+    if (call === undefined || prefix === undefined)
+      return this.#submit(command, identity, proposer, undefined, repeatable, onlyInTerm);
+
+    const targets = targetsOf(command, prefix);
+    const submit = (): Failure | null => {
+      const carried = targets.length > 0 && this.#carriesNamespaces ? prefix : undefined;
+      return this.#submit(command, identity, proposer, carried, repeatable, onlyInTerm);
+    };
+    const isDoubtful =
+      !this.#carriesNamespaces && !isInsideForGood(this.machine.state, prefix, targets);
+    const run = (): void => {
+      const refused = this.#isTooLate(proposer)
+        ? loading()
+        : ((isDoubtful ? this.#boundaryFailure(prefix, targets, call, identity) : null) ??
+          submit());
+      if (refused !== null) proposer.failed(refused);
+      else call.connection.lastProposal = this.proposals.nextNumber - 1;
+    };
+    const held = { run, fail: (failure: Failure): void => proposer.failed(failure) };
+    if (isDoubtful) this.heldWrites.afterBarrier(prefix, held);
+    else if (!this.heldWrites.follow(prefix, held)) return submit();
+    return null;
+  }
+
+  get #carriesNamespaces(): boolean {
+    return this.machine.entryFormat >= SINCE.namespaceBoundary;
   }
 
   /** A call that has its response may have been reported as not executed. */
@@ -258,53 +288,22 @@ export class Kernel extends KernelParts {
     return reject(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
   }
 
-  /** Returns the namespace that the command must carry, if any. */
-  #namespaceFor(
-    command: Command,
+  /** Checks a command that may have to go into the log without its namespace. */
+  #boundaryFailure(
+    prefix: string,
+    targets: readonly Target[],
+    { caller }: ProposingCall,
     identity: RequestIdentity | null,
-    { call }: Proposer,
-  ): string | undefined | Failure {
-    const prefix = call?.context.namespace;
-    if (call === undefined || prefix === undefined) return undefined;
-    const targets = targetsOf(command, prefix);
-    if (targets.length === 0) return undefined;
-    const { state, entryFormat } = this.machine;
-    if (entryFormat >= SINCE.namespaceBoundary) return prefix;
-
-    const failure = boundaryFailure(state, prefix, targets);
-    if (failure === null || this.#isAnswered(call.caller, identity)) return undefined;
-    if (failure !== "undecided") return failure;
-    return this.#notYet("a write that could end a lock outside the namespace", false);
-  }
-
-  #isAnswered(caller: Caller, identity: RequestIdentity | null): boolean {
-    if (identity === null) return false;
-    const id = "client" in identity ? identity : identity.key;
-    return hasStoredResponse(this.machine.state, caller, id);
-  }
-
-  /**
-   * Rejects a command once this node's state is current, because the command may be the retry of a
-   * request that another node has accepted. Only a command that has no further effect is proposed
-   * this late, so writes keep their order.
-   */
-  #decideLater(command: Command, identity: RequestIdentity | null, proposer: Proposer): null {
-    const decide = (): Failure | null => {
-      if (this.#isTooLate(proposer)) return loading();
-      if (this.#isAnswered(callerOf(proposer) ?? UNKNOWN, identity))
-        return this.propose(command, identity, proposer);
-      const verdict = this.#namespaceFor(command, identity, proposer);
-      // A grant or lease that a current node does not know does not exist.
-      if (verdict === BEHIND && ("grant" in command || command.kind === "lease.revoke"))
-        return this.#submit(command, identity, proposer, undefined, identity !== null, null);
-      return typeof verdict === "object" ? verdict : BEHIND;
-    };
-    const run = (): void => {
-      const refused = decide();
-      if (refused !== null) proposer.failed(refused);
-    };
-    this.reads.read({ run, fail: error => proposer.failed(error) });
-    return null;
+  ): Failure | null {
+    const { state } = this.machine;
+    // The retry of a request that another node has accepted only receives its response.
+    const id = identity === null || "client" in identity ? identity : identity.key;
+    if (this.#carriesNamespaces || (id !== null && hasStoredResponse(state, caller, id)))
+      return null;
+    const refused = checkBoundary(state, prefix, targets);
+    if (refused !== null) return failureOf(refused, state.clusterTimeMs);
+    if (!targets.some(target => mayDeleteOutside(state, prefix, target))) return null;
+    return this.#notYet("a deletion that could end a lock outside the namespace", false);
   }
 
   /** Logs the command if enforced access control would deny the command. */

@@ -245,7 +245,7 @@ test("a deletion with locks ends the locks inside, and counts the requests that 
   }
 });
 
-test("before finalizing, a follower that lags asks for a retry if its refusal is out of date", () => {
+test("before finalizing, a follower that lags judges a write once it has caught up", () => {
   const { s, root, inside } = world(MixedCluster.upgraded());
   inside.call("kv.delete", ALL);
   s.loop.advance(FORMAT_AGREEMENT_MS);
@@ -256,7 +256,7 @@ test("before finalizing, a follower that lags asks for a retry if its refusal is
   s.log(2).lagging = false;
   s.log(2).catchUp();
   s.loop.advance(40);
-  expect(response().error).toMatchObject({ code: "UNAVAILABLE" });
+  expect(response().ok.results).toMatchObject([{ delete: { deleted: 1 } }]);
 });
 
 test("an acknowledgement does not overwrite a request outside", () => {

@@ -91,8 +91,54 @@ describe.each([
 
   test("the metadata of a multi-lock is not changed from inside", () => {
     const { root, inside } = world();
-    const { key } = tie(root, "a multi-lock");
-    expect(inside.call("lock.annotate", { key, progress: "1" }).error.message).toContain("lock x ");
+    const { key, expectUntouched } = tie(root, "a multi-lock");
+    const requests: Request[] = [
+      ["lock.annotate", { key, progress: "1" }],
+      ["lock.yield", { key }],
+      ["lock.yield", { name: "x" }],
+    ];
+    for (const request of requests)
+      expect(inside.call(...request).error.message).toContain("outside the namespace");
+    expectUntouched();
+  });
+
+  test("a key outside on a lock's lease prevents only the calls that end the lease", () => {
+    const { root, inside } = world();
+    const { key } = tie(root, "a key on the lock's own lease");
+    expect(inside.call("lock.annotate", { key, progress: "1" }).error).toBeUndefined();
+    expect(inside.call("lock.yield", { name: "x" }).error).toBeUndefined();
+  });
+
+  test("a follower that has not applied what a lease has gained does not end it", () => {
+    const { s, root, inside } = world();
+    const { lease, token } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+    s.log(2).lagging = true;
+    root.call("kv.put", { key: "other", value: "", lease });
+    const responses = [
+      inside.send("lock.break", { name: "x", token, force: true }),
+      inside.send("lease.revoke", { lease }),
+    ];
+    s.loop.advance(200);
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    s.loop.advance(200);
+    for (const response of responses) expect(response().error.code).toBe("INVALID_PARAMETER");
+    expect(root.call("kv.get", { key: "other" }).ok).toMatchObject({ lease });
+  });
+
+  test("pipelined writes keep their order, and a transaction sees them", () => {
+    const { s, inside } = world();
+    const lease = "7b";
+    inside.send("lease.revoke", { lease });
+    inside.send("lease.grant", { lease, ...TTL });
+    const acquired = inside.send("lock.acquire", { name: "x", lease });
+    inside.send("kv.put", { key: "42", value: "first" });
+    inside.send("kv.put", { key: "y", value: "" });
+    inside.send("kv.delete", { key: "42" });
+    const read = inside.send("kv.txn", { success: [{ range: { prefix: "" } }] });
+    s.loop.advance(200);
+    const keys = read().ok.results[0].range.records.map(({ key }: { key: string }) => key);
+    expect(keys).toEqual([acquired().ok.key, "y"]);
   });
 
   test.each<Request>([
@@ -141,4 +187,37 @@ describe.each([
       expect([here?.ok, here?.error?.code]).toEqual([there?.ok, there?.error?.code]);
     }
   });
+});
+
+test("the lease of a lock outside is not lengthened", () => {
+  const s = new Cluster(3);
+  const { lease } = new Caller(s, "").call("lock.acquire", { name: "team", ttlMs: 5_000 }).ok;
+  const { error } = new Caller(s, "team").call("lease.lengthen", { lease, ...TTL });
+  expect(error.message).toContain("outside the namespace");
+});
+
+test("clearing spares a key outside that joins a lock's lease meanwhile", () => {
+  const s = new Cluster(3);
+  const root = new Caller(s, "");
+  const { lease } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+  new Caller(s, "team", {}, 2).send("namespace.clear", { force: true });
+  const put = root.send("kv.put", { key: "other", value: "", lease });
+  s.loop.advance(300);
+  expect(put().error).toBeUndefined();
+  expect(root.call("kv.get", { key: "other" }).ok).toMatchObject({ lease });
+});
+
+test("before finalizing, the writes behind a failed barrier fail with it", () => {
+  const s = MixedCluster.upgraded();
+  const inside = new Caller(s, "team", {}, 2);
+  s.log(2).lagging = true;
+  new Caller(s, "").call("kv.put", { key: "other", value: "" });
+  const responses = ["42", "x"].map(key => inside.send("kv.put", { key, value: "" }));
+  s.loop.advance(30_000);
+  s.log(2).lagging = false;
+  s.log(2).catchUp();
+  s.loop.advance(200);
+  expect(responses.map(response => response().error.code)).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+  expect(inside.call("kv.put", { key: "y", value: "" }).error).toBeUndefined();
+  expect(inside.call("kv.range").ok.records).toMatchObject([{ key: "y" }]);
 });

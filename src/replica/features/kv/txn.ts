@@ -67,10 +67,14 @@ const throughLog = writing<"kv.txn">(
  * with an Idempotency-Key still goes through the log, so that its response is stored.
  */
 export const txn: Handler<"kv.txn"> = (call, params) => {
-  const { idempotencyKey } = call.context;
+  const { idempotencyKey, namespace } = call.context;
   if (!readsOnly(params) || idempotencyKey !== undefined) throughLog(call, params);
   else if (params.consistency === "serializable") read(call, params);
-  else call.connection.afterWrites(() => read(call, params));
+  else {
+    const run = (): void => call.connection.afterWrites(() => read(call, params));
+    if (!call.core.heldWrites.follow(namespace, { run, fail: failure => call.fail(failure) }))
+      run();
+  }
 };
 
 const read = reading<"kv.txn">((call, params) => {

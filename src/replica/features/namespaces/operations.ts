@@ -117,7 +117,7 @@ function explained(prefix: string, obstacle: Obstacle, inUse: InUse): string {
     case "busySequence":
       return `a program keeps allocating numbers of sequence ${name}; stop the program and retry`;
     case "tiedLock":
-      return `ending a request for lock ${name} would also end a lock, key or claim outside the namespace; release the lock and retry`;
+      return `ending a request for lock ${name} would also end a lock, key or claim outside the namespace; retry when the request has ended, or stop the program that made it`;
   }
 }
 

@@ -5,12 +5,14 @@
  * Most errors promise that the call had no effect. A page that meets an error after it has changed
  * something therefore succeeds, and the next page reports the error if it persists.
  */
+
 import type { OperationName, ParamsOf } from "holdfast-protocol";
 import { noCounts, type ReadonlyState } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
 import { linearizable, type PendingCall, withState } from "../../kernel/calls/call.js";
 import type { ConnectionResource } from "../../kernel/calls/connection-resources.js";
 import { cancelled, loading } from "../../kernel/results/failure.js";
+import { given } from "../../kernel/results/given.js";
 import { formatCursor, type Position } from "./cursor.js";
 import type { Calls, InnerCall, Pass } from "./stages.js";
 
@@ -93,7 +95,13 @@ export class Page implements Pass, ConnectionResource {
     const { core, connection, caller, expensive } = this.#call;
     // The next step waits for its turn again, so many pages cannot crowd out other clients.
     if (expensive !== null) core.reads.expensive.release(expensive);
-    connection.call(operation, params as ParamsOf<OperationName>, { caller }, outcome => {
+    // A transaction deletes lock requests, which may since have been tied to something outside.
+    const { namespace } = this.#call.context;
+    const context = {
+      caller,
+      ...given({ namespace: operation === "kv.txn" ? namespace : undefined }),
+    };
+    connection.call(operation, params as ParamsOf<OperationName>, context, outcome => {
       this.#hasChanged ||= outcome.ok;
       if (outcome.ok) this.#resume(work, outcome.result);
       else if (outcome.failure.code === tolerated) this.#resume(work, null);

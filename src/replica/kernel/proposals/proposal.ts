@@ -23,6 +23,7 @@ export interface ProposingCall {
   readonly answered: boolean;
   readonly caller: Caller;
   readonly context: Pick<CallContext, "namespace">;
+  readonly connection: { lastProposal: number };
 }
 
 /**

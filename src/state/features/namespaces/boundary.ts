@@ -8,7 +8,7 @@ import { existingLease } from "../../core/access/permission-checks.js";
 import { invalidBecause } from "../../core/kv/check.js";
 import type { PutStep, Txn } from "../../core/kv/command-types.js";
 import type { KvRecord } from "../../core/kv/record.js";
-import { isSequencedForm, lockNameOfNewKey, sequenceNumberOf } from "../../core/kv/sequence.js";
+import { isSequencedForm, lockNameOfNewKey } from "../../core/kv/sequence.js";
 import { recordOf } from "../../core/lock/grant-status.js";
 import type { Command, GrantRef, KeySpan } from "../../kernel/command/command.js";
 import type { Refusal } from "../../kernel/command/result.js";
@@ -18,6 +18,7 @@ import {
   holdsOutside,
   isLockInside,
   isOutsideRequest,
+  ownsLease,
   reachesOutside,
 } from "./inside.js";
 
@@ -27,12 +28,12 @@ export type Target =
   | GrantTarget
   | { readonly put: Put }
   | { readonly deletion: KeySpan }
-  | { readonly revocation: string };
+  | { readonly lease: string };
 
 interface LockTarget {
   readonly lock: string;
-  /** Set if the command also affects the requests of other clients. */
-  readonly isShared?: boolean;
+  /** The caller's own request, the lock's settings, or the requests of all its holders. */
+  readonly affects: "own" | "settings" | "holders";
 }
 
 interface GrantTarget {
@@ -52,7 +53,7 @@ const KEY_FORM = /^(\d+\/)?[0-9a-f]+$/;
 export function targetsOf(command: Command, prefix: string): Target[] {
   const has = (form: RegExp, name: string): boolean => form.test(name.slice(prefix.length));
   return partsOf(command).filter(target => {
-    if ("lock" in target) return has(LOCK_FORM, target.lock);
+    if ("lock" in target) return target.affects === "holders" || has(LOCK_FORM, target.lock);
     if ("put" in target) return target.put.isDirectory === true || has(KEY_FORM, target.put.key);
     if (!("deletion" in target && "key" in target.deletion)) return true;
     // Only a request with a sequenced key can have other parts, or a lease of its own.
@@ -66,7 +67,7 @@ function partsOf(command: Command): Target[] {
     case "kv.put":
       return [{ put: command }];
     case "kv.append":
-      return existingLease(command.lease) === "" ? [] : [{ lock: command.prefix }];
+      return existingLease(command.lease) === "" ? [] : [{ lock: command.prefix, affects: "own" }];
     case "kv.delete":
       return command.skipsLocks === true ? [] : [{ deletion: command.span }];
     case "kv.txn":
@@ -74,26 +75,35 @@ function partsOf(command: Command): Target[] {
     case "queue.ack":
       return command.puts.map(put => ({ put }));
     case "lease.revoke":
-      return [{ revocation: command.lease }];
+    case "lease.lengthen":
+      return [{ lease: command.lease }];
     case "lock.acquire":
-      return (command.names ?? [command.name]).map(lock => ({ lock }));
+      return (command.names ?? [command.name]).map(lock => ({ lock, affects: "own" }));
     case "lock.configure":
-      return [{ lock: command.name, isShared: true }];
+      return [{ lock: command.name, affects: "settings" }];
   }
   if (!("grant" in command)) return [];
   const { grant, kind } = command;
   if (!("key" in grant || "token" in grant))
-    return [{ lock: grant.name, isShared: kind === "lock.yield" }];
-  const keeps = kind === "lock.annotate" || kind === "lock.yield" || kind === "election.proclaim";
-  return [{ grant, ends: !keeps }];
+    return [{ lock: grant.name, affects: kind === "lock.yield" ? "holders" : "own" }];
+  return [{ grant, ends: !KEEP_THEIR_GRANT.includes(kind) }];
 }
+
+const KEEP_THEIR_GRANT: readonly Command["kind"][] = [
+  "lock.annotate",
+  "lock.yield",
+  "election.proclaim",
+  "job.attach",
+];
 
 const partsOfTxn = ({ success, failure }: Txn): Target[] =>
   [...success, ...failure].flatMap((step): Target[] => {
     if (step.op === "txn") return partsOfTxn(step.txn);
     if (step.op === "put") return [{ put: step }];
     if (step.op === "delete") return [{ deletion: step.span }];
-    return step.op === "append" && existingLease(step.lease) !== "" ? [{ lock: step.prefix }] : [];
+    return step.op === "append" && existingLease(step.lease) !== ""
+      ? [{ lock: step.prefix, affects: "own" }]
+      : [];
   });
 
 /** A deletion is checked while it runs, when its keys are known (`checkEnding`). */
@@ -110,15 +120,29 @@ export function checkBoundary(
 }
 
 function checkTarget(state: ReadonlyState, prefix: string, target: Target): Refusal | null {
-  if ("lock" in target) return isLockInside(state, prefix, target.lock) ? null : outside("name");
+  if ("lock" in target) return checkLock(state, prefix, target);
   if ("grant" in target) return checkGrant(state, prefix, target);
   if ("put" in target) return checkPut(state, prefix, target.put);
-  if ("revocation" in target && holdsOutside(state, prefix, target.revocation))
+  if ("lease" in target && holdsOutside(state, prefix, target.lease))
     return invalidBecause(
       "lease",
-      "the lease also holds something outside the namespace; use endpoints without a path",
+      "the lease also holds something outside the namespace; to act on all that it holds, use its ID with endpoints that have no path",
     );
   return null;
+}
+
+function checkLock(
+  state: ReadonlyState,
+  prefix: string,
+  { lock, affects }: LockTarget,
+): Refusal | null {
+  if (!isLockInside(state, prefix, lock)) return outside("name");
+  const queue = affects === "holders" ? state.lockQueues.get(lock) : undefined;
+  // The command itself rejects more holders than this.
+  if (queue === undefined || queue.granted > state.limits.maxMovesPerCommand) return null;
+  const isTied = (key: string): boolean =>
+    hasPartOutside(state, prefix, state.kv.get(key) as KvRecord);
+  return queue.keys(0, queue.granted).some(isTied) ? tied("name") : null;
 }
 
 function checkGrant(
@@ -131,7 +155,7 @@ function checkGrant(
   const parameter = "key" in grant ? "key" : "name";
   if (isOutsideRequest(state, prefix, record)) return outside(parameter);
   const isTied = ends ? reachesOutside : hasPartOutside;
-  return isTied(state, prefix, record) ? tied(parameter, record.request.name) : null;
+  return isTied(state, prefix, record) ? tied(parameter) : null;
 }
 
 /** Rejects the deletion of a key inside whose cascade would leave the namespace. */
@@ -140,9 +164,7 @@ export const checkEnding = (
   prefix: string,
   record: KvRecord,
 ): Refusal | null =>
-  record.request !== null && reachesOutside(state, prefix, record)
-    ? tied("key", record.request.name)
-    : null;
+  record.request !== null && reachesOutside(state, prefix, record) ? tied("key") : null;
 
 function checkPut(state: ReadonlyState, prefix: string, put: Put): Refusal | null {
   // The keys below a directory are deleted later, by a command that has no namespace.
@@ -160,38 +182,37 @@ function checkPut(state: ReadonlyState, prefix: string, put: Put): Refusal | nul
 const outside = (parameter: string): Refusal =>
   invalidBecause(
     parameter,
-    "this belongs to the lock, job or partition set that has the namespace's own name, and so is outside the namespace; use another name, or endpoints without a path",
+    "this belongs to the lock, job or partition set that has the namespace's own name, and so is outside the namespace; use another name",
   );
 
-const tied = (parameter: string, lock: string): Refusal =>
+const tied = (parameter: string): Refusal =>
   invalidBecause(
     parameter,
-    `a request for the lock ${lock} also holds something outside the namespace; use endpoints without a path`,
+    "this would affect a lock request that also holds something outside the namespace; wait for the request to end, or break that lock from outside by its full name, which ends the whole request",
   );
 
-/**
- * Says whether a command may go into a log that cannot carry its namespace, once `checkBoundary`
- * has accepted it on this state. The answer is "later" if a newer state could decide.
- */
-export function isSafeUnchecked(
+/** Whether an outdated state already shows that the command stays inside. */
+export function isInsideForGood(
   state: ReadonlyState,
   prefix: string,
-  target: Target,
-): boolean | "later" {
-  // Joining a queue in which an outside request appears meanwhile ends no grant.
-  if ("lock" in target) return target.isShared !== true;
-  if ("revocation" in target) return state.leases.has(target.revocation) || "later";
-  const named = "put" in target ? target.put : "grant" in target ? target.grant : target.deletion;
-  if ("from" in named) return false;
-  if (("key" in named ? sequenceNumberOf(named.key) : named.token) > state.revision) return "later";
-  if (!("key" in named)) return true;
-  const record = state.kv.get(named.key);
-  if (record !== undefined)
-    return !("deletion" in target) || checkEnding(state, prefix, record) === null;
-  // An etcd client's key is named after its lease, and may exist in a newer state.
-  const lease = named.key.slice(prefix.length);
-  return !state.leases.has(lease) && !GENERATED_LEASE.test(lease);
+  targets: readonly Target[],
+): boolean {
+  const isSettled = (target: Target): boolean => {
+    // Joining a queue in which an outside request appears meanwhile ends no grant.
+    if ("lock" in target) return target.affects === "own";
+    if (!("grant" in target)) return false;
+    // The parts of a request never change, but its lease can gain keys.
+    const record = recordOf(state, target.grant);
+    return record !== undefined && !(target.ends && ownsLease(state, record));
+  };
+  return targets.every(isSettled) && checkBoundary(state, prefix, targets) === null;
 }
 
-/** Nodes generate lease IDs of 53 random bits, and etcd's lock recipe uses such a lease. */
-const GENERATED_LEASE = /^[0-9a-f]{8,14}$/;
+/** Whether a deletion needs its namespace in the log, given a current state. */
+export function mayDeleteOutside(state: ReadonlyState, prefix: string, target: Target): boolean {
+  if (!("deletion" in target)) return false;
+  // A range also covers the requests that are created before the command is applied.
+  if (!("key" in target.deletion)) return true;
+  const record = state.kv.get(target.deletion.key);
+  return record !== undefined && checkEnding(state, prefix, record) !== null;
+}

@@ -130,7 +130,7 @@ export function holdsOutside(state: ReadonlyState, prefix: string, lease: string
 export const reachWork = (state: ReadonlyState, record: KvRecord): number =>
   ownsLease(state, record) ? state.leaseKeys.count(record.lease) : partsOf(state, record).length;
 
-const ownsLease = (state: ReadonlyState, record: KvRecord): boolean =>
+export const ownsLease = (state: ReadonlyState, record: KvRecord): boolean =>
   partsOf(state, record).some(({ request }) => request?.ownsLease === true);
 
 /** Returns all requests of a multi-lock, or only the given request. */
