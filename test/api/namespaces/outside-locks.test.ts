@@ -137,8 +137,8 @@ describe.each(FORMATS)("in %s", (_, cluster) => {
     root.call("lease.grant", { lease: LEASE, ttlMs: 3_600_000 });
     root.call("partition.join", { name: "a/b", count: 2, lease: LEASE });
     const { expectUntouched } = hold(root, "partition");
-    inside.send("lock.yield", { name: "1", why: "inside" });
     inside.send("lock.configure", { name: "0", permits: 2 });
+    inside.send("lock.yield", { name: "1", why: "inside" });
     s.loop.advance(200);
     expectUntouched();
     expect(JSON.stringify(root.call("lock.inspect", { name: "a/b/0" }).ok)).not.toMatch(

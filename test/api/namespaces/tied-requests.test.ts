@@ -213,11 +213,30 @@ test("before finalizing, the writes behind a failed barrier fail with it", () =>
   s.log(2).lagging = true;
   new Caller(s, "").call("kv.put", { key: "other", value: "" });
   const responses = ["42", "x"].map(key => inside.send("kv.put", { key, value: "" }));
+  responses.push(inside.send("kv.txn", { success: [{ range: { prefix: "" } }] }));
   s.loop.advance(30_000);
   s.log(2).lagging = false;
   s.log(2).catchUp();
   s.loop.advance(200);
-  expect(responses.map(response => response().error.code)).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+  expect(responses.map(response => response().error.code)).toEqual(Array(3).fill("UNAVAILABLE"));
   expect(inside.call("kv.put", { key: "y", value: "" }).error).toBeUndefined();
   expect(inside.call("kv.range").ok.records).toMatchObject([{ key: "y" }]);
+});
+
+test("a write that waits for its barrier while the upgrade is finalized carries its namespace", () => {
+  const s = MixedCluster.upgraded();
+  const [root, inside] = [new Caller(s, ""), new Caller(s, "team", {}, 2)];
+  const { expectUntouched } = tie(root, "a multi-lock");
+  s.log(2).lagging = true;
+  root.send("cluster.finalize", {});
+  s.loop.advance(1_500);
+  const responses = ["x/", "y/"].map(prefix => inside.send("kv.delete", { prefix, locks: true }));
+  s.loop.advance(100);
+  s.log(2).lagging = false;
+  s.log(2).catchUp();
+  s.loop.advance(300);
+  const [tied, free] = responses.map(response => response());
+  expect(tied?.error.message).toContain("also holds something outside");
+  expect(free?.ok).toMatchObject({ deleted: 0 });
+  expectUntouched();
 });

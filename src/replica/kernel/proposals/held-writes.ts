@@ -3,50 +3,53 @@
  * applies a command. The proposing node checks instead, after a read barrier, because its state may
  * lack a lock outside. The namespace's later writes wait behind such a write, to keep their order.
  */
+import { Ring } from "../../../base/ring.js";
 import type { Reads, ReadTask } from "../reads/reads.js";
 
 interface Held {
   readonly task: ReadTask;
-  awaitsBarrier: boolean;
+  stage: "barrier" | "ready" | "failed";
 }
 
 export class HeldWrites {
-  readonly #reads: Reads;
+  readonly #reads: Pick<Reads, "read">;
   /** By namespace. The first write of a queue always awaits its barrier. */
-  readonly #queues = new Map<string, Held[]>();
+  readonly #queues = new Map<string, Ring<Held>>();
 
-  constructor(reads: Reads) {
+  constructor(reads: Pick<Reads, "read">) {
     this.#reads = reads;
   }
 
   /** Returns false, without calling the task, if the namespace has no write to wait for. */
   follow(namespace: string | undefined, task: ReadTask): boolean {
     const queue = namespace === undefined ? undefined : this.#queues.get(namespace);
-    queue?.push({ task, awaitsBarrier: false });
+    queue?.push({ task, stage: "ready" });
     return queue !== undefined;
   }
 
   afterBarrier(namespace: string, task: ReadTask): void {
-    const queue = this.#queues.get(namespace) ?? [];
+    const queue = this.#queues.get(namespace) ?? new Ring<Held>();
     this.#queues.set(namespace, queue);
-    const held = { task, awaitsBarrier: true };
+    const held: Held = { task, stage: "barrier" };
     queue.push(held);
-    const take = (start: number, count: number): Held[] => {
-      const taken = queue.splice(start, count);
+    const forgetIfEmpty = (): void => {
       if (queue.length === 0) this.#queues.delete(namespace);
-      return taken;
     };
     this.#reads.read({
       run: () => {
-        held.awaitsBarrier = false;
-        if (queue[0] !== held) return;
-        const waiting = queue.findIndex(one => one.awaitsBarrier);
-        for (const one of take(0, waiting < 0 ? queue.length : waiting)) one.task.run();
+        if (held.stage === "failed") return;
+        held.stage = "ready";
+        while (queue.peek()?.stage === "ready") queue.shift()?.task.run();
+        forgetIfEmpty();
       },
       // The later writes fail too, or they would overtake the retry of this one.
       fail: failure => {
-        const at = queue.indexOf(held);
-        if (at >= 0) for (const one of take(at, queue.length)) one.task.fail(failure);
+        if (held.stage === "failed") return;
+        const failed: Held[] = [];
+        while (failed.at(-1) !== held) failed.push(queue.pop() as Held);
+        forgetIfEmpty();
+        for (const one of failed) one.stage = "failed";
+        for (const one of failed.reverse()) one.task.fail(failure);
       },
     });
   }
