@@ -311,10 +311,70 @@ async function replaceKeys({ write, done }, [{ lease }], name, format) {
 }
 
 /**
+ * Writes the dedupe keys of log format 13: a key that a dead item has lost, a key that links to the
+ * dead item that blocks its group, a replaced claim, and a key that names its tenant.
+ * @type {(node: Recorder, leases: any[], name: string) => Promise<Read[]>}
+ */
+async function passKeysOn({ write, done }, [{ lease }], name) {
+  await write("queue/configuretenants", { name, label: "tenant" });
+  const labels = { tenant: "Müller" };
+  const kept = { labels, dedupeMode: "untilFinished" };
+  const items = [
+    { ...kept, dedupeKey: "lost" },
+    { ...kept, dedupeKey: "linked", group: "g" },
+    { labels, dedupeMode: "replace", dedupeKey: "replaced" },
+  ];
+  await write("queue/push", { name, items: items.map(item => ({ ...item, value: "old" })) });
+  const [lost, linked] = (await done("queue/claim", { name, lease, limit: items.length })).items;
+  for (const { token } of [lost, linked])
+    await done("queue/nack", { name, token, outcome: "dead" });
+  await write("queue/push", { name, items: items.map(item => ({ ...item, value: "new" })) });
+  await write("queue/requeue", { name, ids: [lost.id] });
+  const plain = { name, value: "", dedupeKey: "plain" };
+  await write("queue/push", { ...plain, labels });
+  return [
+    ["queue/inspect", { name }],
+    ["queue/items", { name }],
+    ["queue/items", { name, state: "dead" }],
+    // These two writes have no effect as long as the mark and the tenant are stored.
+    ["queue/requeue", { name, ids: [lost.id] }, ["requeued", "skipped"]],
+    ["queue/push", { ...plain, labels: { tenant: "another" } }],
+  ];
+}
+
+/**
+ * Writes the other data of log format 13: a lengthened lease, commands that carry their namespace,
+ * and a description that keeps a job private.
+ * @type {(node: Recorder, name: string) => Promise<Read[]>}
+ */
+async function writeFormat13({ write, done }, name) {
+  const { lease } = await write("lease/grant", { ttlMs: LONG.ttlMs / 2, owner: "pipeline" });
+  await write("lease/lengthen", { lease, ...LONG });
+
+  // Paths are relative to `/v1/`. Only a name like a partition's takes its namespace into the log.
+  const inside = `../ns/${name}/v1`;
+  await write(`${inside}/lock/acquire`, { name: "7", lease, waitMs: 0 });
+  await write(`${inside}/kv/put`, { key: "8", value: "inside" });
+
+  await write("job/define", { job: name, cron: "0 3 29 2 *", tz: "UTC" });
+  await write("job/pause", { job: name });
+  await done("job/describe", { job: name, private: true });
+  await done("job/describe", { job: name, description: "stays private" });
+  return [
+    ["lease/get", { lease }],
+    ["lock/inspect", { name: `${name}/7` }],
+    ["kv/get", { key: `${name}/8` }],
+    ["job/get", { job: name, runs: 0 }, ["description", "private"]],
+  ];
+}
+
+/**
  * Snapshots and log entries have separate encodings, so both must contain these features.
  * @type {(node: Recorder, leases: any[], name: string, format: number) => Promise<Read[]>}
  */
 const writeFeatures = async (node, leases, place, format) => [
+  ...(format >= 13 ? await writeFormat13(node, `format13-${place}`) : []),
+  ...(format >= 13 ? await passKeysOn(node, leases, `passed-${place}`) : []),
   ...(format >= 11 ? await keepLatestValues(node, leases, `latest-${place}`) : []),
   ...(format >= 10 ? await keyItems(node, `keyed-${place}`) : []),
   ...(format >= 9 ? await shareQueue(node, leases, `tenants-${place}`) : []),
