@@ -31,8 +31,8 @@ export interface Failover
   extends Measured,
     Readonly<Record<keyof Kill, ReturnType<typeof spread>>> {
   readonly kills: number;
-  /** The wait after a killed node has rejoined. Absent in results that were measured without it. */
-  readonly betweenKillsMs?: number;
+  /** The wait after a killed node has rejoined. */
+  readonly betweenKillsMs: number;
 }
 
 interface Kill {

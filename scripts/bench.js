@@ -22,22 +22,14 @@ const BENCHMARKS = {
   limits: node("dist/bench/limits/main.js"),
   security: node("dist/bench/security/main.js"),
   jobs: node("dist/bench/jobs/timing.js"),
-  partitions: node("dist/bench/partitions/main.js"),
   languages: node("dist/bench/languages/main.js"),
   "job-history": node("dist/bench/jobs/history.js"),
   "job-kills": node("dist/bench/jobs/kill-run.js"),
   "queue-kills": node("dist/bench/queues/kill-run.js"),
   "queue-rates": node("dist/bench/queues/rates.js"),
-  tenants: node("dist/bench/tenants/main.js"),
-  "keys-priorities": node(
-    "--expose-gc",
-    "--max-old-space-size=4096",
-    "dist/bench/keys-priorities/main.js",
-  ),
   "lock-queues": node("--expose-gc", "dist/bench/micro/line.js"),
   apply: node("--expose-gc", "dist/bench/micro/apply.js"),
   python: node("dist/bench/peers/python/main.js"),
-  java: node("dist/bench/peers/java/main.js"),
   docs: node("dist/bench/publish/page.js"),
 };
 

@@ -13,7 +13,7 @@ import { commandOf, measured, REPOSITORY, writeResult } from "../result-file.js"
 import { DRIVERS, type Drivers, inNode, type Subject } from "./drivers.js";
 import { measure, type Side } from "./measure.js";
 import { chosenRows, INTERFACES, type Interface, type Row } from "./rows.js";
-import { HEAD, type Line, lineText } from "./table.js";
+import { type Core, HEAD, type Line, lineText } from "./table.js";
 
 const USAGE = `Usage: npm run bench -- core [--interface LIST] [--operation LIST] [--variant LIST]
          [--commit COMMIT] [--alone] [--quick] [--output FILE]
@@ -144,7 +144,7 @@ for (const face of INTERFACES.filter(face => rows.some(row => row.interface === 
 await Promise.all([holdfast.stop(), etcd?.stop()]);
 
 const commit = flags.commit === undefined ? about.commit : tested.build.name;
-const result = { ...about, commit, ...times, peers, lines, leftOut, failures };
+const result: Core = { ...about, commit, ...times, peers, lines, leftOut, failures };
 console.log(`\nHoldfast ${commit}, after ${(process.uptime() / 60).toFixed(1)} minutes\n`);
 console.log([HEAD, ...lines.map(lineText), "", ...leftOut, ...failures].join("\n"));
 console.log(`written to ${writeResult("core.json", result, flags.output)}`);

@@ -1,7 +1,8 @@
-/** The table of `bench core`. */
+/** The result of `bench core`, and its table on the terminal. */
 import { rate } from "../load/figures.js";
 import { ratioByRound, ratioText } from "../load/ratio.js";
 import { median } from "../load/report.js";
+import type { Measured } from "../result-file.js";
 import type { Round } from "./measure.js";
 import { type Row, unitsPerOperation } from "./rows.js";
 
@@ -9,6 +10,15 @@ export interface Line extends Row {
   readonly holdfast: readonly Round[];
   /** The rounds of etcd, or of the empty Node program. Empty if etcd was left out. */
   readonly rival: readonly Round[];
+}
+
+export interface Core extends Measured {
+  readonly measureMs: number;
+  readonly lines: readonly Line[];
+  /** The interfaces and systems that could not be installed, each with the reason. */
+  readonly leftOut: readonly string[];
+  /** The rows that have no line because an operation failed, each with the reason. */
+  readonly failures: readonly string[];
 }
 
 export const HEAD = [
@@ -30,6 +40,12 @@ function shown(values: readonly number[], text: (value: number) => string): stri
   return values.length > 0 && values.every(Number.isFinite) ? text(median(values)) : "–";
 }
 
+/** Returns the time of an operation if the row has one caller, or else a rate. */
+export function speedText(row: Row, perSecond: number): string {
+  if (unitsPerOperation(row) > 1) return `${rate(perSecond)} events/s`;
+  return row.callers > 1 ? `${rate(perSecond)}/s` : `${micros(1e6 / perSecond)} µs`;
+}
+
 /** Returns a Markdown row, and a second row for the reader's figures if there are any. */
 export function lineText(line: Line): string {
   const both = (field: keyof Round): [number[], number[]] => [
@@ -40,11 +56,7 @@ export function lineText(line: Line): string {
     ...both(field).map(values => shown(values, text)),
     ratioText(ratioByRound(...both(field))),
   ];
-  const speed = (perSecond: number): string => {
-    if (unitsPerOperation(line) > 1) return `${rate(perSecond)} events/s`;
-    return line.callers > 1 ? `${rate(perSecond)}/s` : `${micros(1e6 / perSecond)} µs`;
-  };
-  const [ours, theirs, ratio] = compared("perSecond", speed);
+  const [ours, theirs, ratio] = compared("perSecond", perSecond => speedText(line, perSecond));
   const [ourCpu, theirCpu, cpuRatio] = compared("nodesCpuUs", micros);
   const figures =
     line.variant === "empty-node"

@@ -64,6 +64,7 @@ export async function buildEtcdServer(): Promise<EtcdServer> {
 
 export async function buildEveryGoProgram(): Promise<void> {
   await buildEtcdServer();
+  await buildEtcdctl();
   await buildDriversFor(WORKLOADS);
   await buildFleetDriver();
   await buildSilentFaultsDriver();

@@ -76,9 +76,10 @@ async function publish(part: Part, elapsedS: () => number): Promise<void> {
   const limitMs = 1_000 * (2 * part.seconds + 120);
   const status = await run([part.name, ...options, `--output=${output}`], folder, limitMs);
   if (!existsSync(output)) throw new Error("it produced no result");
-  const result = JSON.parse(readFileSync(output, "utf8")) as Published;
+  const result = JSON.parse(readFileSync(output, "utf8")) as Published & { leftOut?: string[] };
   const missing = part.peers.filter(peer => !result.peers?.[peer]);
   if (missing.length > 0) throw new Error(`its result lacks ${missing.join(", ")}`);
+  if (result.leftOut?.length) throw new Error(result.leftOut.join("; "));
   const published: Published = {
     ...result,
     command: commandOf(part.name, [...options]),

@@ -12,20 +12,35 @@ export interface Part {
   readonly peers: readonly string[];
 }
 
+/** `core` compares the interfaces, so `load` needs only the workloads of the other systems. */
+const LOADS = "--only=put,get/8,lock-cycle,hand-over/8,etcd-mutex/8";
+/** Each selection takes a minute and a half, so similar cases and routes are left out. */
+const FAULTS = "--cases=leader-vanishes,leader-freezes,follower-cut-off,loss-5,loss-20";
+
 export const PARTS = [
   {
+    name: "core",
+    options: ["--variant=one"],
+    quick: ["--variant=one", "--quick"],
+    seconds: 900,
+    peers: ["etcd", "etcd3", "python", "go", "java"],
+  },
+  {
     name: "load",
-    options: [],
-    quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=100"],
-    seconds: 1_200,
+    options: [LOADS],
+    quick: [LOADS, "--rounds=1", "--measure-ms=300", "--warm-up-ms=100"],
+    seconds: 970,
     peers: ["etcd", "zookeeper", "java", "redlock", "redis", "go"],
   },
   { name: "failover", options: ["--kills=25"], quick: ["--kills=1"], seconds: 100, peers: [] },
   {
     name: "silent-faults",
-    options: ["--systems=holdfast", "--etcd-cases=leader-vanishes,loss-20", "--trials=3"],
+    options: [
+      ...["--systems=holdfast", FAULTS, "--routes=list,haproxy"],
+      ...["--etcd-cases=leader-vanishes,loss-20", "--trials=3"],
+    ],
     quick: ["--systems=holdfast", "--cases=leader-vanishes", "--routes=list,haproxy"],
-    seconds: 2_000,
+    seconds: 900,
     peers: ["go", "haproxy"],
   },
   {
@@ -57,47 +72,11 @@ export const PARTS = [
     peers: ["bullmq", "redis"],
   },
   {
-    name: "tenants",
-    options: [],
-    quick: ["--tenants=100", "--items=200", "--rounds=1"],
-    seconds: 200,
-    peers: ["bullmq", "redis"],
-  },
-  {
-    name: "keys-priorities",
-    options: [],
-    quick: ["--items=200", "--keys=100", "--replacements=1000", "--rounds=1"],
-    seconds: 150,
-    peers: ["bullmq", "redis"],
-  },
-  {
-    name: "partitions",
-    options: ["--sizes=1024/100,4096/1000", "--trials=3", "--measure-ms=10000"],
-    quick: ["--sizes=16/4", "--settle-ms=500", "--ttl-ms=3000", "--measure-ms=500"],
-    seconds: 270,
-    peers: [],
-  },
-  { name: "lock-queues", options: [], quick: ["--quick"], seconds: 45, peers: [] },
-  {
-    name: "security",
-    options: [],
-    quick: ["--rounds=1", "--measure-ms=500", "--warm-up-ms=100"],
-    seconds: 290,
-    peers: [],
-  },
-  {
     name: "python",
     options: [],
     quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=300"],
     seconds: 75,
     peers: ["python", "kazoo", "zookeeper", "redis-py", "redis"],
-  },
-  {
-    name: "java",
-    options: [],
-    quick: ["--rounds=1", "--measure-ms=300", "--warm-up-ms=300"],
-    seconds: 100,
-    peers: ["java", "jetcd", "etcd"],
   },
   {
     name: "idle",

@@ -1,26 +1,17 @@
 /** Turns the result of each published benchmark into a section of docs/PERFORMANCE.md. */
+import { INTERFACES, type Interface, OPERATIONS } from "../core/rows.js";
+import { type Core, type Line, speedText } from "../core/table.js";
 import type { Failover } from "../failover.js";
 import type { Fleet } from "../fleet/main.js";
 import type { Idle } from "../idle.js";
 import type { Delays, Jobs } from "../jobs/timing.js";
-import type { KeysAndPriorities } from "../keys-priorities/main.js";
-import {
-  keyCostsTable,
-  memoryTable,
-  priorityRatesTable,
-  urgentTable,
-} from "../keys-priorities/tables.js";
 import { headRow, type Load, peersOf, rate, row } from "../load/figures.js";
 import { ratioByRound, ratioText } from "../load/ratio.js";
 import { median } from "../load/report.js";
-import type { Lines } from "../micro/line.js";
 import type { Mixed } from "../mixed/main.js";
 import type { Latencies } from "../mixed/steady.js";
-import type { Partitions } from "../partitions/main.js";
-import type { Java } from "../peers/java/main.js";
 import type { Python } from "../peers/python/main.js";
 import type { Rates } from "../queues/rates.js";
-import type { Round, Security } from "../security/main.js";
 import {
   MEASURED_KINDS,
   type Stall,
@@ -29,8 +20,6 @@ import {
   TTLS_S,
 } from "../silent-faults/figures.js";
 import type { SilentFaults } from "../silent-faults/main.js";
-import type { Tenants } from "../tenants/main.js";
-import { fairnessTable, tenantRatesTable, throttledTables } from "../tenants/tables.js";
 import type { PartName } from "./parts.js";
 import { type Cells, table } from "./table.js";
 
@@ -55,6 +44,47 @@ export const longest = (stalls: readonly Stall[]): Stall => ({
 const UNDECIDED =
   "`≈` marks a range that includes 1, so the rounds disagree on which side is ahead.";
 
+const INTERFACE_TITLES: Readonly<Record<Interface, string>> = {
+  typescript: "TypeScript",
+  python: "Python",
+  asyncio: "asyncio",
+  go: "Go",
+  java: "Java",
+  http: "HTTP",
+  "etcd-api": "etcd's Go client",
+  command: "Command",
+};
+
+function core({ lines, rounds, measureMs, failures }: Core): string[] {
+  const operations = OPERATIONS.filter(name => lines.some(line => line.operation === name));
+  const byInterface = (cell: (line: Line) => string): string =>
+    table(
+      ["Operation", ...INTERFACES.map(face => INTERFACE_TITLES[face])],
+      operations.map(name => [
+        `\`${name}\``,
+        ...INTERFACES.map(face => {
+          const line = lines.find(one => one.operation === name && one.interface === face);
+          return line === undefined ? "–" : cell(line);
+        }),
+      ]),
+    );
+  const rates = (side: Line["holdfast"]): number[] => side.map(({ perSecond }) => perSecond);
+  return [
+    "The table shows the mean time of an operation for a single caller, with values of 100 " +
+      "bytes. [Operations](../bench/README.md#core-operations) that need several callers or " +
+      `deliver many events have a rate instead. Each figure is the median of ${rounds} rounds of ` +
+      `${measureMs} ms. \`list\` reads 1,000 keys. \`fan-out\` has 1,000 watchers, but only 100 ` +
+      "with Python's threads, Java and HTTP, and 8 with the command. The command starts a " +
+      "process for each call.",
+    byInterface(line => speedText(line, median(rates(line.holdfast)))),
+    "The next table divides Holdfast's rate by the rate of etcd with the corresponding client, so " +
+      `Holdfast is faster above 1. It shows the median and the range of the rounds. ${UNDECIDED} ` +
+      "The ratios also reflect [differences between the clients](../bench/README.md#core-operations).",
+    byInterface(line => ratioText(ratioByRound(rates(line.holdfast), rates(line.rival)))),
+    ...failures.map(failure => `**A row is missing:** ${failure.split("\n")[0]}`),
+  ];
+}
+
 function load({ lines, rounds, singleWorkerRounds }: Load): string[] {
   const peers = peersOf(lines);
   return [
@@ -62,9 +92,9 @@ function load({ lines, rounds, singleWorkerRounds }: Load): string[] {
     [...headRow(peers), ...lines.map(line => row(line, peers))].join("\n"),
     "Each `ratio` is Holdfast's rate divided by the rate of the system to its left in the same " +
       `round. It is shown as the median and range of ${rounds} rounds, or ${singleWorkerRounds} for ` +
-      `a single worker. ${UNDECIDED} The ` +
-      "TypeScript client drives Holdfast, except in `go-lock-cycle` (Holdfast's Go client), " +
-      "the `http-` workloads (plain HTTP), and `etcd-put` and `etcd-mutex` (etcd's Go client).",
+      `a single worker. ${UNDECIDED} The TypeScript client drives Holdfast, unless the name of ` +
+      "the [workload](../bench/README.md#workloads) begins with another interface. `etcd-mutex` " +
+      "uses etcd's Go client for both systems.",
   ];
 }
 
@@ -74,13 +104,10 @@ function failover(result: Failover): string[] {
     "Time until every client had a write acknowledged": result.everyClientMs,
     "Longest gap in writes while the killed node rejoined": result.gapAtReturnMs,
   };
-  const { betweenKillsMs } = result;
-  const gap =
-    betweenKillsMs === undefined
-      ? " Each kill followed the previous restart at once, so the slowest times include the clients' growing backoff."
-      : ` The benchmark waited ${betweenKillsMs / 1000} s before each kill, so that the clients had reset their backoff.`;
   return [
-    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing values of up to 20 bytes.${gap}`,
+    `The leader was killed ${result.kills} times with SIGKILL while 16 workers were writing ` +
+      `values of up to 20 bytes. The benchmark waited ${result.betweenKillsMs / 1_000} s before ` +
+      "each kill, so that the clients had reset their backoff.",
     table(
       ["Measurement", "Median", "Range"],
       Object.entries(spreads).map(([what, { median, least, most }]) => [
@@ -223,105 +250,6 @@ function workQueues(result: Rates): string[] {
   ];
 }
 
-function tenants({ rounds, fairness, throughput, throttled }: Required<Tenants>): string[] {
-  return [
-    "One tenant pushes a burst while small tenants push single items. These times are virtual. " +
-      "The [benchmark README](../bench/README.md#tenants) defines the cases.",
-    fairnessTable(fairness),
-    "Items have 101 bytes. " +
-      `The rates are the medians of ${rounds} rounds. Each \`ratio\` is the rate with tenants ` +
-      `divided by the rate to its left in the same round, with its range. ${UNDECIDED}`,
-    tenantRatesTable(throughput),
-    "The remaining tables show the state machine's time, without network or disk.",
-    ...throttledTables(throttled),
-  ];
-}
-
-function keysAndPriorities(result: KeysAndPriorities): string[] {
-  return [
-    "Urgent items arrive while 100 tenants have a backlog. These times are virtual. " +
-      "The [benchmark README](../bench/README.md#keys-and-priorities) defines the workloads.",
-    urgentTable(result.urgent),
-    "Both systems get items of 101 bytes with three priorities. Each `ratio` is the median and " +
-      `range of ${result.rounds} paired rounds. ${UNDECIDED}`,
-    priorityRatesTable(result.throughput),
-    "The remaining tables show the state machine, without network or disk.",
-    keyCostsTable(result.keyCosts),
-    memoryTable(result.memory),
-  ];
-}
-
-function partitions({ rounds, trials }: Partitions): string[] {
-  const inSeconds = (values: number[]): string =>
-    `${range(values, ms => (ms / 1_000).toFixed(1))} s`;
-  const rows = groups(trials, ({ count, workers }) => `${count} ${workers}`).map(group => {
-    const [{ count, workers, ttlMs, balance }] = group as [Partitions["trials"][number]];
-    const [moves, revisions] = [
-      group.map(trial => trial.balance.moves),
-      group.map(({ rest }) => rest.revisions),
-    ];
-    return [
-      ...[rate(count), rate(workers), inSeconds(group.map(trial => trial.balance.afterSettlingMs))],
-      `${range(moves, rate)} (${rate(balance.minimumMoves)})`,
-      `${inSeconds(group.map(({ kill }) => kill.recoveryMs))} (${ttlMs / 1_000} s)`,
-      range(revisions, rate),
-    ];
-  });
-  return [
-    "One worker holds all partitions, and then the other workers join together. Later, the first " +
-      `worker is killed. The table shows the range of ${rounds} trials.`,
-    table(
-      [
-        ...["Partitions", "Workers", "Balanced after the settling time", "Moves (minimum)"],
-        ...["Recovery from the kill (TTL)", "Revisions at rest"],
-      ],
-      rows,
-    ),
-  ];
-}
-
-function lockQueues({ scale, rows, threadUs, bytesPerWaiter }: Lines): string[] {
-  const us = (value = 0): string => `${value < 100 ? value.toFixed(1) : rate(value)} µs`;
-  const searches = scale.threads.map((actors, at) => [
-    `deadlock among ${rate(actors)} actors that are each in two queues`,
-    ...scale.lengths.slice(1).map(() => "–"),
-    us(threadUs[at]),
-  ]);
-  return [
-    "The table shows the state machine's time for one operation, without network or disk. A " +
-      `waiting request uses ${rate(bytesPerWaiter.session)} bytes of heap, or ` +
-      `${rate(bytesPerWaiter.privateLease)} if it has its own lease.`,
-    table(
-      ["Operation", ...scale.lengths.map(length => `${rate(length)} waiters`)],
-      [...rows.map(({ what, us: times }) => [what, ...times.map(us)]), ...searches],
-    ),
-  ];
-}
-
-function security({ rounds, lines }: Security): string[] {
-  const times = (all: readonly Round[]): number[] => all.map(({ cpuUs }) => cpuUs.nodes);
-  const us = (all: readonly Round[]): string => `${rate(median(times(all)))} µs`;
-  const rows = lines.map(({ workload, connections, plain, tls, accessControl }) => [
-    ...[`\`${workload}\``, connections, us(plain)],
-    ...[tls, accessControl].flatMap(all => [
-      us(all),
-      ratioText(ratioByRound(times(all), times(plain))),
-    ]),
-  ]);
-  return [
-    "The table shows the CPU time per operation of all three nodes together, as the median of " +
-      `${rounds} rounds. Each \`ratio\` is the time to its left divided by the unprotected time ` +
-      `in the same round, with its range. ${UNDECIDED} Values have 32 bytes.`,
-    table(
-      [
-        ...["Workload", "Connections", "Unprotected"],
-        ...["With client and peer TLS", "ratio", "With access control", "ratio"],
-      ],
-      rows,
-    ),
-  ];
-}
-
 function python({ rows }: Python): string[] {
   return [
     "Each thread repeatedly acquires and releases its own lock.",
@@ -331,19 +259,6 @@ function python({ rows }: Python): string[] {
         client,
         `${rate(oneThread)}/s`,
         `${rate(sixteenThreads)}/s`,
-        `${rate(cpuUs)} µs`,
-      ]),
-    ),
-  ];
-}
-
-function java({ rows }: Java): string[] {
-  return [
-    "Each thread repeatedly acquires and releases its own lock.",
-    table(
-      ["Client and servers", "1 thread", "64 threads", "Client's CPU time per cycle, 64 threads"],
-      rows.map(({ client, oneThread, manyThreads, cpuUs }) => [
-        ...[client, `${rate(oneThread)}/s`, `${rate(manyThreads)}/s`],
         `${rate(cpuUs)} µs`,
       ]),
     ),
@@ -373,6 +288,7 @@ interface Section {
 }
 
 export const SECTIONS: Readonly<Record<PartName, Section>> = {
+  core: { heading: "Core operations", blocks: core },
   load: { heading: "Compared with other systems", blocks: load },
   failover: { heading: "Failover", blocks: failover },
   "silent-faults": { heading: "Silent faults", blocks: silentFaults },
@@ -380,12 +296,6 @@ export const SECTIONS: Readonly<Record<PartName, Section>> = {
   fleet: { heading: "Large fleets", blocks: fleet },
   jobs: { heading: "Scheduled jobs", blocks: jobs },
   "queue-rates": { heading: "Work queues", blocks: workQueues },
-  tenants: { heading: "Tenants", blocks: tenants },
-  "keys-priorities": { heading: "Queue keys and priorities", blocks: keysAndPriorities },
-  partitions: { heading: "Partitions", blocks: partitions },
-  "lock-queues": { heading: "Long lock queues", blocks: lockQueues },
-  security: { heading: "Cost of TLS and access control", blocks: security },
   python: { heading: "Python clients", blocks: python },
-  java: { heading: "Java clients", blocks: java },
   idle: { heading: "An idle node", blocks: idle },
 };

@@ -28,6 +28,9 @@ function folderWith(files: Readonly<Record<string, unknown>>, folder?: string): 
   return root;
 }
 
+/** The results of 0.12.0 have no part `core`. */
+const PUBLISHED = PARTS.filter(({ name }) => name !== "core" || readResult(RESULTS, name) !== null);
+
 describe("the published figures", () => {
   test("match the result files, on the page and in the README", () => {
     const advice = "npm run bench -- docs regenerates it";
@@ -37,7 +40,7 @@ describe("the published figures", () => {
   });
 
   test("all come from one commit and one machine", () => {
-    const origins = PARTS.map(({ name }) => {
+    const origins = PUBLISHED.map(({ name }) => {
       const run = readResult(RESULTS, name);
       expect(run?.commit, name).toMatch(/^[0-9a-f]{8}$/);
       return { commit: run?.commit, ...run?.machine, load: null };
@@ -46,7 +49,7 @@ describe("the published figures", () => {
   });
 
   test("name the version of every other system", () => {
-    for (const { name, peers } of PARTS)
+    for (const { name, peers } of PUBLISHED)
       for (const peer of peers)
         expect(readResult(RESULTS, name)?.peers?.[peer], `${peer} in ${name}`).toMatch(/^\d/);
   });
@@ -101,18 +104,21 @@ describe("the generator", () => {
     expect(written).toContain("`npm run bench -- all failover`");
   });
 
-  test("shows the cost of security as CPU time, and marks a ratio that is within the noise", () => {
-    const rounds = (...times: number[]) => times.map(nodes => ({ cpuUs: { nodes, client: 10 } }));
-    const line = {
-      workload: "put",
-      connections: 8,
-      plain: rounds(100, 50, 100),
-      tls: rounds(110, 60, 150),
-      accessControl: rounds(90, 55, 101),
-    };
-    expect(figures(folderWith({ "security.json": { ...run, lines: [line] } }))).toContain(
-      "| 100 µs | 110 µs | 1.20 (1.10 to 1.50) | 90 µs | ≈ 1.01 (0.90 to 1.10) |",
-    );
+  test("begins with the core operations by interface, and reports a row that failed", () => {
+    const rounds = (...rates: number[]) => rates.map(perSecond => ({ perSecond }));
+    const line = (face: string, operation: string, callers: number) => ({
+      ...{ interface: face, operation, callers },
+      ...{ holdfast: rounds(400, 500, 900), rival: rounds(500, 250, 300) },
+    });
+    const lines = [line("python", "get", 1), line("typescript", "election", 2)];
+    const core = { ...run, lines, failures: ["go get (one) failed: 2 operations failed"] };
+    const written = figures(folderWith({ "core.json": core }));
+    expect(written.match(/^## .*/m)?.[0]).toBe("## Core operations");
+    expect(written).toContain("| Operation | TypeScript | Python |");
+    expect(written).toContain("| `get` | – | 2,000 µs | – |");
+    expect(written).toContain("| `election` | 500/s | – |");
+    expect(written).toContain("| `get` | – | ≈ 2.0 (0.80 to 3.0) | – |");
+    expect(written).toContain("go get (one) failed");
   });
 
   test("gives the ratio of queue rates its range", () => {

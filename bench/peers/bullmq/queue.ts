@@ -16,7 +16,7 @@ interface Bullmq {
     name: string,
     options: object,
   ) => {
-    add(name: string, data: unknown, options?: object): Promise<unknown>;
+    add(name: string, data: unknown): Promise<unknown>;
     close(): Promise<void>;
   };
   readonly Worker: new (
@@ -31,19 +31,16 @@ export async function installBullmq(): Promise<Bullmq> {
   return createRequire(import.meta.url)(path) as Bullmq;
 }
 
-/** With `levels`, the pushed items get that many priorities in turn. */
-export async function startBullmq(directory: string, levels = 0): Promise<MeasuredQueue> {
+export async function startBullmq(directory: string): Promise<MeasuredQueue> {
   const { Queue, Worker } = await installBullmq();
   const redis = await startRedis(directory, 1);
   const port = Number(redis.endpoints[0]?.split(":")[1]);
   const connection = { host: "127.0.0.1", port, maxRetriesPerRequest: null };
   const defaultJobOptions = { removeOnComplete: true };
   const queue = new Queue("bench", { connection, defaultJobOptions });
-  let pushed = 0;
-  const nextOptions = () => (levels === 0 ? undefined : { priority: 1 + (pushed++ % levels) });
   return {
     name: "bullmq",
-    push: value => queue.add("item", value, nextOptions()),
+    push: value => queue.add("item", value),
     async work(count, concurrency) {
       let done = 0;
       const worker = new Worker("bench", async () => {}, { connection, concurrency });

@@ -3,8 +3,7 @@
  * slots each, and small tenants push single items until the burst is done.
  */
 import type { Client, Item } from "holdfast-client";
-import { startTestCluster, type TestCluster } from "#src/testing/index.js";
-import { median } from "../load/report.js";
+import { startTestCluster, type TestCluster } from "../../src/testing/index.js";
 
 const QUEUE = "bench";
 const CLIENTS = 4;
@@ -44,30 +43,24 @@ const IMPORTS: Workload = {
 
 interface Case {
   readonly workload: Workload;
-  /** The tenants' settings, or null for a queue without tenants. */
   readonly settings: {
     readonly returnDelaysTenant?: boolean;
     readonly rateLimit?: number;
     readonly rateWindowMs?: number;
     readonly maxClaimed?: number;
-  } | null;
+  };
 }
 
-export const CASES = {
-  "webhooks, no tenants": { workload: WEBHOOKS, settings: null },
-  "webhooks, turns only": { workload: WEBHOOKS, settings: {} },
+const CASES = {
   "webhooks, returnDelaysTenant": { workload: WEBHOOKS, settings: { returnDelaysTenant: true } },
   "webhooks, known rate": { workload: WEBHOOKS, settings: { rateLimit: 10, rateWindowMs: 1_000 } },
-  "imports, no tenants": { workload: IMPORTS, settings: null },
   "imports, maxClaimed 3": { workload: IMPORTS, settings: { maxClaimed: 3 } },
 } as const satisfies Record<string, Case>;
 
-export type CaseName = keyof typeof CASES;
+type CaseName = keyof typeof CASES;
 
-export interface Fairness {
-  readonly name: CaseName;
-  /** The small tenants' waits, from the push to the start of the accepted call. */
-  readonly medianWaitMs: number;
+interface Fairness {
+  /** The longest wait of a small tenant, from the push to the start of the accepted call. */
   readonly longestWaitMs: number;
   readonly rejectedCalls: number;
   readonly burstMs: number;
@@ -151,7 +144,7 @@ export async function measureFairness(name: CaseName): Promise<Fairness> {
   try {
     const hf = cluster.connect();
     const tenancy = { name: QUEUE, label: "tenant", ...settings };
-    if (settings !== null) await cluster.until(hf.call("queue.configuretenants", tenancy));
+    await cluster.until(hf.call("queue.configuretenants", tenancy));
     const service = new Service(cluster, workload);
     const stop = new AbortController();
     const workers = Array.from({ length: CLIENTS }, () =>
@@ -167,8 +160,6 @@ export async function measureFairness(name: CaseName): Promise<Fairness> {
     await cluster.until(Promise.all(workers));
     const { waitsMs, rejectedCalls, burstDoneMs, mostAtOnce } = service;
     return {
-      name,
-      medianWaitMs: Math.round(median(waitsMs)),
       longestWaitMs: Math.round(Math.max(...waitsMs)),
       rejectedCalls,
       burstMs: Math.round(burstDoneMs - begunMs),

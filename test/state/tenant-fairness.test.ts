@@ -1,7 +1,6 @@
-/** The `tenants` benchmark meets its targets in virtual time. Its real timings are not checked. */
+/** One tenant's burst does not delay the other tenants of a queue. */
 import { expect, test } from "vitest";
-import { measureFairness } from "../../bench/tenants/fairness.js";
-import { measureThrottled } from "../../bench/tenants/throttled.js";
+import { measureFairness } from "./tenant-fairness.js";
 
 test("small tenants wait less than a second behind a burst of rejected webhooks", async () => {
   const { longestWaitMs, rejectedCalls } = await measureFairness("webhooks, returnDelaysTenant");
@@ -20,12 +19,4 @@ test("a tenant runs three imports at once, and small tenants wait less than a se
   const { longestWaitMs, mostAtOnce } = await measureFairness("imports, maxClaimed 3");
   expect(longestWaitMs).toBeLessThan(1_000);
   expect(mostAtOnce).toBe(3);
-});
-
-test("every measured claim gets an item while the other tenants stay throttled", () => {
-  const { claims } = measureThrottled(100, 200, 2);
-  expect(claims.map(({ tenants, us }) => [tenants, us.length])).toEqual([
-    [100, 2],
-    [1_000, 2],
-  ]);
 });
