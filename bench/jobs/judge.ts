@@ -1,4 +1,14 @@
-/** Compares what the hosts of `job-kills` did with the records that the cluster has kept. */
+/**
+ * Compares the executions that the hosts of `job-kills` have logged with the cluster's records:
+ *
+ * - Every scheduled time has exactly one record, and every run has reached a final state.
+ * - Every execution is a recorded attempt, and a host finished every run that is recorded as done.
+ * - No run was repeated after it was done. Every other repetition was requested, or followed an
+ *   abandoned attempt of a job without `onAbandon: "close"`.
+ * - Only stopped runs failed, and the final backfill left no other failed, abandoned, missed or
+ *   skipped time.
+ * - No later run began before a successful run had finished, except with `overlap: "allow"`.
+ */
 import type { JobRunInfo } from "holdfast-client";
 
 export interface KilledJob {

@@ -1,4 +1,7 @@
-/** The scenario `kills`: all nodes are killed at once while they serve keys, a lock and a queue. */
+/**
+ * The scenario `kills`: all nodes are killed at once while they serve keys, a lock and a queue. No
+ * lock or item may be held twice, and every item must be finished exactly once.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { until } from "../processes.js";
 import { Contenders } from "./contenders.js";

@@ -1,4 +1,7 @@
-/** A workload that attaches output to attempts. output-model.ts checks what the cluster keeps. */
+/**
+ * A workload that attaches output to attempts. output-model.ts checks what the cluster keeps. With
+ * ordinary limits on pending requests, an outcome never overtakes the output that preceded it.
+ */
 import { type ErrorCode, LIMITS } from "holdfast-protocol";
 import type { SimClient } from "./client.js";
 import { PLAIN } from "./defaults.js";

@@ -1,4 +1,4 @@
-/** Workloads of an election: candidates and observers. */
+/** Workloads of an election: candidates, and observers that must skip no leader. */
 import type { Leader } from "../../clients/typescript/core/index.js";
 import type { Grant } from "../../src/state/index.js";
 import type { SimClient } from "./client.js";

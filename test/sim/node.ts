@@ -2,6 +2,9 @@
  * A node of the simulated cluster: the product's log, replica and WebSocket sessions over a disk
  * and a network in memory, in one process that can crash, stall and restart. Everything its log
  * delivers is checked against the truth first.
+ *
+ * A node that fails to write its log must stop by the next event-loop iteration. No node may stop
+ * without a cause, or report a damaged file on a healthy disk.
  */
 
 import { NO_CLUSTER_ID } from "holdfast-protocol";

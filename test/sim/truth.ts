@@ -2,6 +2,11 @@
  * The reference for all checks: a state machine of the simulator's own, which applies each entry
  * when the first node delivers it as committed. Other nodes' logs and state hashes, responses and
  * watches are compared with it.
+ *
+ * Every node must apply the same entries and reach the same state, also after a restart or a
+ * snapshot. Cluster time never goes backwards or runs ahead of real time, and the indexes of queues
+ * match their items. A running client never considers a lock or an item held after its grant or
+ * claim has ended, and a client that gives up a lock still has its full margin in which to stop.
  */
 import { AssertionError } from "../../src/base/assert.js";
 import { nodeBytes } from "../../src/server/ports/index.js";

@@ -1,4 +1,7 @@
-/** A workload: watches from a past revision or from now; every change must come once, in order. */
+/**
+ * A workload: watches from a past revision or from now. Every change must arrive once and in order,
+ * and a watch must report the writes that its client makes after starting it.
+ */
 import { type Change, HoldfastError } from "../../clients/typescript/core/index.js";
 import type { SimClient } from "./client.js";
 import { sometimes } from "./coverage.js";
