@@ -19,6 +19,8 @@ const UNREACHABLE: Readonly<Record<string, readonly string[]>> = {
     "KeyspaceStream",
     "LeaseKeys.requests",
     "LevelOrder.has",
+    "LockQueues.count",
+    "LockQueues.firstKey",
     "ObservedTenant.lastLimit",
     "Permissions.has",
     "QueueObservations.lowAdvancedMs",

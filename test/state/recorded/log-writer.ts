@@ -13,16 +13,23 @@ import {
   StateDigest,
   type StateMachine,
 } from "../../../src/state/index.js";
-import { restored, type Step } from "../driver.js";
+import { type Step as PlainStep, restored } from "../driver.js";
 import { Player } from "./player.js";
 import type { Entry, Log } from "./recording.js";
+
+type Step = PlainStep & { readonly namespace?: string };
 
 const HASHES_PER_CHECKPOINT = 7;
 const scratch = new Writer(nodeBytes);
 
-function encoded({ command, request, caller }: Step, number: number): Uint8Array {
+function encoded({ command, request, caller, namespace }: Step, number: number): Uint8Array {
   // The bytes of this boot ID need no escapes in JSON.
-  const origin = { boot: 0x202020202020, number, ...(caller && { caller }) };
+  const origin = {
+    boot: 0x202020202020,
+    number,
+    ...(caller && { caller }),
+    ...(namespace && { namespace }),
+  };
   return encodeCommand(scratch, command, origin, request ?? null);
 }
 

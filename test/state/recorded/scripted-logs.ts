@@ -5,6 +5,7 @@ import { Dice } from "../random/dice.js";
 import { FOREST_LIMITS, forest } from "../random/forest.js";
 import { testFieldBounds } from "./boundaries.js";
 import type { LogWriter } from "./log-writer.js";
+import { NAMESPACE_LOGS } from "./namespace-logs.js";
 import { OVERLAPPING_RULES } from "./overlapping-rules.js";
 import { RARE_CASES } from "./rare-cases.js";
 import type { Scenario } from "./scenario.js";
@@ -368,4 +369,5 @@ export const scriptedLogs = (): Scenario[] => [
     directoryLog,
   ),
   ...OVERLAPPING_RULES,
+  ...NAMESPACE_LOGS,
 ];
