@@ -107,8 +107,11 @@ describe("the generator", () => {
   test("begins with the core operations by interface, and reports a row that failed", () => {
     const rounds = (...rates: number[]) => rates.map(perSecond => ({ perSecond }));
     const line = (face: string, operation: string, callers: number) => ({
-      ...{ interface: face, operation, callers },
-      ...{ holdfast: rounds(400, 500, 900), rival: rounds(500, 250, 300) },
+      interface: face,
+      operation,
+      callers,
+      holdfast: rounds(400, 500, 900),
+      rival: rounds(500, 250, 300),
     });
     const lines = [line("python", "get", 1), line("typescript", "election", 2)];
     const core = { ...run, lines, failures: ["go get (one) failed: 2 operations failed"] };
