@@ -77,7 +77,7 @@ export const SUITES = [
       ...tests("state", "work", "run-history"),
       ...tests("cron", "timetable"),
       ...tests("api", "memory-budget", "etcd-txn", "etcd-lock-copies"),
-      ...tests("api", "socket-threads", "streams", "one-connection"),
+      ...tests("api", "socket-threads", "streams", "one-connection", "distance/distance"),
       ...tests("testing", "faults", "job-worker", "clock", "repeats"),
       ...tests("checker", "generated"),
       ...tests("tls", "client-port"),
