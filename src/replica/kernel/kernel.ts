@@ -215,23 +215,30 @@ export class Kernel extends KernelParts {
       return this.#submit(command, identity, proposer, undefined, repeatable, onlyInTerm);
 
     const targets = targetsOf(command, prefix);
-    const submit = (): Failure | null => {
-      const carried = targets.length > 0 && this.#carriesNamespaces ? prefix : undefined;
+    const needsCheck = !isInsideForGood(this.machine.state, prefix, targets);
+    const carried = needsCheck ? prefix : undefined;
+    const needsBarrier = needsCheck && !this.#carriesNamespaces;
+    if (!needsBarrier && !this.heldWrites.has(prefix))
       return this.#submit(command, identity, proposer, carried, repeatable, onlyInTerm);
+
+    const submit = (): Failure | null => {
+      if (this.#isTooLate(proposer)) return loading();
+      // The upgrade may have been finalized meanwhile.
+      if (!needsCheck || this.#carriesNamespaces)
+        return this.#submit(command, identity, proposer, carried, repeatable, onlyInTerm);
+      return (
+        this.#boundaryFailure(prefix, targets, call, identity) ??
+        this.#submit(command, identity, proposer, undefined, repeatable, onlyInTerm)
+      );
     };
-    const isDoubtful =
-      !this.#carriesNamespaces && !isInsideForGood(this.machine.state, prefix, targets);
     const run = (): void => {
-      const refused = this.#isTooLate(proposer)
-        ? loading()
-        : ((isDoubtful ? this.#boundaryFailure(prefix, targets, call, identity) : null) ??
-          submit());
+      const refused = submit();
       if (refused !== null) proposer.failed(refused);
       else call.connection.lastProposal = this.proposals.nextNumber - 1;
     };
     const held = { run, fail: (failure: Failure): void => proposer.failed(failure) };
-    if (isDoubtful) this.heldWrites.afterBarrier(prefix, held);
-    else if (!this.heldWrites.follow(prefix, held)) return submit();
+    if (needsBarrier) this.heldWrites.afterBarrier(prefix, held);
+    else this.heldWrites.follow(prefix, held);
     return null;
   }
 
@@ -288,7 +295,7 @@ export class Kernel extends KernelParts {
     return reject(newer, this.time.nowMs() < this.#formatAwaitedUntilMs);
   }
 
-  /** Checks a command that may have to go into the log without its namespace. */
+  /** Checks a command that must go into the log without its namespace. */
   #boundaryFailure(
     prefix: string,
     targets: readonly Target[],
@@ -298,8 +305,7 @@ export class Kernel extends KernelParts {
     const { state } = this.machine;
     // The retry of a request that another node has accepted only receives its response.
     const id = identity === null || "client" in identity ? identity : identity.key;
-    if (this.#carriesNamespaces || (id !== null && hasStoredResponse(state, caller, id)))
-      return null;
+    if (id !== null && hasStoredResponse(state, caller, id)) return null;
     const refused = checkBoundary(state, prefix, targets);
     if (refused !== null) return failureOf(refused, state.clusterTimeMs);
     if (!targets.some(target => mayDeleteOutside(state, prefix, target))) return null;

@@ -23,14 +23,15 @@ function fourWrites() {
 
 test("a write runs after its own barrier and after all earlier writes of its namespace", () => {
   const { writes, seen, task, a, c, d } = fourWrites();
-  expect(writes.follow("other/", task("x"))).toBe(false);
+  expect([writes.has("team/"), writes.has("other/")]).toEqual([true, false]);
   d.run();
   expect(seen).toEqual([]);
   a.run();
   expect(seen).toEqual(["a", "b"]);
   c.run();
   expect(seen).toEqual(["a", "b", "c", "d"]);
-  expect(writes.follow("team/", task("e"))).toBe(false);
+  writes.follow("team/", task("e"));
+  expect(seen.at(-1)).toBe("e");
 });
 
 test("a failed barrier fails the later writes once, and spares the earlier writes", () => {
@@ -46,6 +47,6 @@ test("the barrier of a write that has failed does not affect newer writes", () =
   a.fail(FAILURE);
   writes.afterBarrier("team/", task("e"));
   c.run();
-  expect(writes.follow("team/", task("f"))).toBe(true);
+  writes.follow("team/", task("f"));
   expect(seen).toEqual(["a failed", "b failed", "c failed", "d failed"]);
 });

@@ -70,11 +70,11 @@ export const txn: Handler<"kv.txn"> = (call, params) => {
   const { idempotencyKey, namespace } = call.context;
   if (!readsOnly(params) || idempotencyKey !== undefined) throughLog(call, params);
   else if (params.consistency === "serializable") read(call, params);
-  else {
-    const run = (): void => call.connection.afterWrites(() => read(call, params));
-    if (!call.core.heldWrites.follow(namespace, { run, fail: failure => call.fail(failure) }))
-      run();
-  }
+  else
+    call.core.heldWrites.follow(namespace, {
+      run: () => call.connection.afterWrites(() => read(call, params)),
+      fail: failure => call.fail(failure),
+    });
 };
 
 const read = reading<"kv.txn">((call, params) => {

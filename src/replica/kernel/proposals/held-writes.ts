@@ -20,11 +20,15 @@ export class HeldWrites {
     this.#reads = reads;
   }
 
-  /** Returns false, without calling the task, if the namespace has no write to wait for. */
-  follow(namespace: string | undefined, task: ReadTask): boolean {
+  has(namespace: string): boolean {
+    return this.#queues.size > 0 && this.#queues.has(namespace);
+  }
+
+  /** Runs the task after the namespace's held writes, or immediately if there are none. */
+  follow(namespace: string | undefined, task: ReadTask): void {
     const queue = namespace === undefined ? undefined : this.#queues.get(namespace);
-    queue?.push({ task, stage: "ready" });
-    return queue !== undefined;
+    if (queue === undefined) task.run();
+    else queue.push({ task, stage: "ready" });
   }
 
   afterBarrier(namespace: string, task: ReadTask): void {

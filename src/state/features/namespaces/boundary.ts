@@ -1,8 +1,8 @@
 /**
  * Keeps the commands of a namespace away from the locks outside. A command can reach such a lock by
  * a name that has the prefix (see `inside.ts`), or by ending a request or a lease that also holds
- * something outside. Such a command carries its namespace into the log, because the state of the
- * proposing node may be out of date.
+ * something outside. The state of the proposing node may be out of date, so a command that it
+ * cannot clear for good carries its namespace into the log.
  */
 import { existingLease } from "../../core/access/permission-checks.js";
 import { invalidBecause } from "../../core/kv/check.js";
@@ -32,8 +32,8 @@ export type Target =
 
 interface LockTarget {
   readonly lock: string;
-  /** The caller's own request, the lock's settings, or the requests of all its holders. */
-  readonly affects: "own" | "settings" | "holders";
+  /** Set if the command changes the requests of all the lock's holders. */
+  readonly asksHolders?: boolean;
 }
 
 interface GrantTarget {
@@ -53,7 +53,7 @@ const KEY_FORM = /^(\d+\/)?[0-9a-f]+$/;
 export function targetsOf(command: Command, prefix: string): Target[] {
   const has = (form: RegExp, name: string): boolean => form.test(name.slice(prefix.length));
   return partsOf(command).filter(target => {
-    if ("lock" in target) return target.affects === "holders" || has(LOCK_FORM, target.lock);
+    if ("lock" in target) return target.asksHolders === true || has(LOCK_FORM, target.lock);
     if ("put" in target) return target.put.isDirectory === true || has(KEY_FORM, target.put.key);
     if (!("deletion" in target && "key" in target.deletion)) return true;
     // Only a request with a sequenced key can have other parts, or a lease of its own.
@@ -67,7 +67,7 @@ function partsOf(command: Command): Target[] {
     case "kv.put":
       return [{ put: command }];
     case "kv.append":
-      return existingLease(command.lease) === "" ? [] : [{ lock: command.prefix, affects: "own" }];
+      return existingLease(command.lease) === "" ? [] : [{ lock: command.prefix }];
     case "kv.delete":
       return command.skipsLocks === true ? [] : [{ deletion: command.span }];
     case "kv.txn":
@@ -78,14 +78,14 @@ function partsOf(command: Command): Target[] {
     case "lease.lengthen":
       return [{ lease: command.lease }];
     case "lock.acquire":
-      return (command.names ?? [command.name]).map(lock => ({ lock, affects: "own" }));
+      return (command.names ?? [command.name]).map(lock => ({ lock }));
     case "lock.configure":
-      return [{ lock: command.name, affects: "settings" }];
+      return [{ lock: command.name }];
   }
   if (!("grant" in command)) return [];
   const { grant, kind } = command;
   if (!("key" in grant || "token" in grant))
-    return [{ lock: grant.name, affects: kind === "lock.yield" ? "holders" : "own" }];
+    return [{ lock: grant.name, asksHolders: kind === "lock.yield" }];
   return [{ grant, ends: !KEEP_THEIR_GRANT.includes(kind) }];
 }
 
@@ -101,9 +101,7 @@ const partsOfTxn = ({ success, failure }: Txn): Target[] =>
     if (step.op === "txn") return partsOfTxn(step.txn);
     if (step.op === "put") return [{ put: step }];
     if (step.op === "delete") return [{ deletion: step.span }];
-    return step.op === "append" && existingLease(step.lease) !== ""
-      ? [{ lock: step.prefix, affects: "own" }]
-      : [];
+    return step.op === "append" && existingLease(step.lease) !== "" ? [{ lock: step.prefix }] : [];
   });
 
 /** A deletion is checked while it runs, when its keys are known (`checkEnding`). */
@@ -134,10 +132,10 @@ function checkTarget(state: ReadonlyState, prefix: string, target: Target): Refu
 function checkLock(
   state: ReadonlyState,
   prefix: string,
-  { lock, affects }: LockTarget,
+  { lock, asksHolders }: LockTarget,
 ): Refusal | null {
   if (!isLockInside(state, prefix, lock)) return outside("name");
-  const queue = affects === "holders" ? state.lockQueues.get(lock) : undefined;
+  const queue = asksHolders === true ? state.lockQueues.get(lock) : undefined;
   // The command itself rejects more holders than this.
   if (queue === undefined || queue.granted > state.limits.maxMovesPerCommand) return null;
   const isTied = (key: string): boolean =>
@@ -191,15 +189,13 @@ const tied = (parameter: string): Refusal =>
     "this would affect a lock request that also holds something outside the namespace; wait for the request to end, or break that lock from outside by its full name, which ends the whole request",
   );
 
-/** Whether an outdated state already shows that the command stays inside. */
+/** Whether the command needs no further check, even if the state is out of date. */
 export function isInsideForGood(
   state: ReadonlyState,
   prefix: string,
   targets: readonly Target[],
 ): boolean {
   const isSettled = (target: Target): boolean => {
-    // Joining a queue in which an outside request appears meanwhile ends no grant.
-    if ("lock" in target) return target.affects === "own";
     if (!("grant" in target)) return false;
     // The parts of a request never change, but its lease can gain keys.
     const record = recordOf(state, target.grant);
