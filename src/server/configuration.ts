@@ -90,7 +90,7 @@ export interface Configuration {
   readonly forceNewCluster: boolean;
   /**
    * How long the cluster grants no locks after a start with `--force-new-cluster`. Null means the
-   * longest TTL of any current or recent holder of a lock or a queue item.
+   * longest TTL of any current or former holder of a lock or a queue item.
    */
   readonly quietMs: number | null;
   /** Whether a recovery holds every sequence until it has been set. Undefined means the default. */

@@ -163,8 +163,8 @@ function makeLog(
     );
   if (isForced && quietMs !== null)
     logger.warn(
-      "--quiet-time replaces the default, which is the longest recent TTL of a lock or item; a " +
-        "holder with a longer TTL may still be working when its lock is granted again",
+      "--quiet-time replaces the default, which is the longest TTL that a lock or item has used; " +
+        "a holder with a longer TTL may still be working when its lock is granted again",
     );
   const sized = withMemory(DEFAULT_LOG_LIMITS, memoryBesideHeap());
   const limits = withTiming(sized, configuration.timing ?? DEFAULT_ELECTION_TIMING);

@@ -22,7 +22,12 @@ afterEach(() => {
 });
 
 /** Starts the node, calls its API, stops it; returns the members' names and the log. */
-async function life(forceNewCluster: boolean, operation: string, parameters: object = {}) {
+async function life(
+  forceNewCluster: boolean,
+  operation: string,
+  parameters: object = {},
+  settings: object = {},
+) {
   const lines: string[] = [];
   const configuration = configurationFrom({
     name: "n1",
@@ -30,6 +35,7 @@ async function life(forceNewCluster: boolean, operation: string, parameters: obj
     listenClientUrls: "http://127.0.0.1:0",
     listenPeerUrls: "http://127.0.0.1:0",
     forceNewCluster,
+    ...settings,
   });
   const logger = pino({ level: "warn" }, { write: line => lines.push(line) });
   const node = await startNode(configuration, logger);
@@ -64,4 +70,10 @@ test("members that were added after the forced start are kept, until the flag is
 
   expect((await life(false, "members")).members).toEqual(["n1", "n2"]);
   expect((await life(true, "members")).members).toEqual(["n1"]);
+});
+
+test("a forced start warns that its quiet time replaces the default", async () => {
+  const warns = async (force: boolean) =>
+    (await life(force, "members", {}, { quietTime: "1s" })).log.includes("replaces the default");
+  expect([await warns(false), await warns(true)]).toEqual([false, true]);
 });

@@ -32,7 +32,7 @@ function fillRareTables(state: MachineState): void {
   state.clearings.push({ directory: "d/", from: "d/a", revision: 1, isExpired: false });
   state.outputs.droppedToken = 7;
   state.clusterId = "00c0ffee00c0ffee";
-  state.recentTtls = { period: 0, currentMs: 3_600_000, previousMs: 0 };
+  state.longestTtlMs = 3_600_000;
   const texts = { owner: "", command: "", text: "", note: "", isTruncated: false };
   const kept = [{ slot: 1, token: 8, state: "done" as const, endedWallMs: 1, ...texts }];
   state.outputs.set({ job: "job", kept, droppedDone: 0, droppedFailed: 0 });

@@ -53,7 +53,7 @@ export function inheritedQuietMs(
 
 export const shortQuietWarning = (neededMs: number): string =>
   `--quiet-time is shorter than the TTL of ${formatDuration(neededMs)} that a lock or item has ` +
-  "recently used, so an old holder may still be working when its lock is granted again; unless " +
+  "used, so an old holder may still be working when its lock is granted again; unless " +
   "all old holders have stopped, delete the restored directories, and restore without the flag";
 
 export const FORCED_WARNING: string =

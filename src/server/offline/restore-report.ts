@@ -34,7 +34,7 @@ export function restoreReport(restored: Restored): string {
     quietMs === 0
       ? "locks are granted as soon as the cluster has started"
       : `locks are granted ${quietMs / 1_000} s after the start, so that the old cluster's ` +
-        "holders can stop; by default, this quiet time is the longest recent TTL of a lock or item",
+        "holders can stop; by default, this is the longest TTL that a lock or item has used",
     keepsLeases
       ? "the leases of this copy of etcd can be renewed, because --quiet-time 0 declares it exact"
       : "leases in the backup cannot be renewed, so running programs acquire their locks again",

@@ -54,7 +54,7 @@ export const DISCOVERY_FLAGS = [
 export interface RestoreOptions {
   /**
    * How long the restored cluster grants no locks. Null means the longest TTL of any current or
-   * recent holder in the backup, but at least a minute and at least the node's setting.
+   * former holder in the backup, but at least a minute and at least the node's setting.
    */
   readonly quietMs: number | null;
   readonly keepsSequences: boolean;

@@ -368,6 +368,6 @@ export const SINCE = {
   keptPrivacy: 13,
   /** A command can carry its namespace (`features/namespaces/boundary.ts`). */
   namespaceBoundary: 13,
-  /** The state remembers the longest TTL of recent requests for locks and items. */
-  recentTtls: 13,
+  /** The state remembers the longest TTL of any request for a lock or an item. */
+  longestTtl: 13,
 } as const;

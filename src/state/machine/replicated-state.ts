@@ -16,7 +16,6 @@ import { SequencedKeys } from "../core/kv/sequence.js";
 import { EndedLeases } from "../core/lease/lease.js";
 import { LeaseKeys } from "../core/lease/lease-keys.js";
 import { LiveLeases } from "../core/lease/live-leases.js";
-import { NO_RECENT_TTLS, type RecentTtls } from "../core/lease/recent-ttls.js";
 import { TimedHolds } from "../core/lease/timed-holds.js";
 import { EndedRequests } from "../core/lock/ended.js";
 import type { LockQueue } from "../core/lock/lock-queue.js";
@@ -80,7 +79,8 @@ export class ReplicatedState {
   readonly reports = new Reports();
   readonly partitions = new PartitionSets();
   readonly quietTime = new QuietTime();
-  recentTtls: RecentTtls = NO_RECENT_TTLS;
+  /** See `core/lease/longest-ttl.ts`. */
+  longestTtlMs = 0;
   /** 16 hex digits, or a value of `CLUSTER_ID`. */
   clusterId: string = CLUSTER_ID.derived;
   /** Set from a restore until the next entry. */

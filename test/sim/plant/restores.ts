@@ -133,7 +133,7 @@ export const RESTORE_BUGS: readonly Bug[] = [
     ...inDisaster("first=restore,holder=late"),
     name: "restore: the quiet time forgets the TTL of a holder that has left",
     file: "dist/state/machine/system/quiet-time.js",
-    find: "longestRecentTtlMs(state)",
+    find: "state.longestTtlMs",
     replace: "0",
     why: "a pipeline that started after the backup runs beside the next holder",
     by: /two holders/,

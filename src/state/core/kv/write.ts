@@ -12,7 +12,7 @@ import type { ReplicatedState } from "../../machine/replicated-state.js";
 import { REVOKED_BY } from "../access/revocations.js";
 import { countRecord, leaseBytes } from "../budget/size.js";
 import { EndedLease } from "../lease/lease.js";
-import { recordTtl } from "../lease/recent-ttls.js";
+import { recordTtl } from "../lease/longest-ttl.js";
 import { ALWAYS, noticeMsOf } from "../lease/timed-holds.js";
 import { type Blame, EndedRequest } from "../lock/ended.js";
 import type { LockQueue } from "../lock/lock-queue.js";

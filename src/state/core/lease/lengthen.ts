@@ -8,7 +8,7 @@ import type { CommandResult } from "../../kernel/command/result.js";
 import type { ReadonlyState, ReplicatedState } from "../../machine/replicated-state.js";
 import { checkLease, invalid, invalidBecause } from "../kv/check.js";
 import { imposedDeadlines } from "./hold-deadlines.js";
-import { recordTtl } from "./recent-ttls.js";
+import { recordTtl } from "./longest-ttl.js";
 import { checkNotRestored } from "./restored.js";
 
 export function applyLeaseLengthen(

@@ -13,7 +13,7 @@ import {
   checkOwnerAndLabels,
   newLease,
 } from "../../core/lease/lease-commands.js";
-import { recordTtl } from "../../core/lease/recent-ttls.js";
+import { recordTtl } from "../../core/lease/longest-ttl.js";
 import { ByteBudget } from "../../kernel/byte-budget.js";
 import type { CommandOf } from "../../kernel/command/command.js";
 import { type CommandResult, refuse } from "../../kernel/command/result.js";

@@ -69,7 +69,7 @@ export const ITEM = {
   tenant: 111,
   /** Since format 13. */
   clusterId: 113,
-  recentTtls: 114,
+  longestTtl: 114,
 } as const;
 
 const MAX_STRING_BYTES = 16 * 1024 * 1024;

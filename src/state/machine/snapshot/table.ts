@@ -17,9 +17,9 @@ import type { Section } from "../../kernel/snapshot/section.js";
 import {
   IDENTITY,
   LAST_RESTORE,
+  LONGEST_TTL,
   PENDING_JUMP,
   QUIET_TIME,
-  RECENT_TTLS,
   SKIPPED,
 } from "../system/snapshot.js";
 import { RESPONSES } from "./dedup.js";
@@ -37,7 +37,7 @@ export const SECTIONS: readonly Section[] = [
   PENDING_JUMP,
   LAST_RESTORE,
   IDENTITY,
-  RECENT_TTLS,
+  LONGEST_TTL,
   WORK_QUEUES,
   SEQUENCES,
   ACCESS_CONTROL,

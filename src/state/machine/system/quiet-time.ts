@@ -12,7 +12,6 @@
  * grants, a limited number in each log entry.
  */
 
-import { longestRecentTtlMs } from "../../core/lease/recent-ttls.js";
 import { wakeWorkers } from "../../features/queues/transition.js";
 import { SINCE } from "../../kernel/formats.js";
 import { WORK } from "../../kernel/work.js";
@@ -32,12 +31,12 @@ export class QuietTime {
 }
 
 /**
- * Returns the longest TTL of any current or recent holder of a lock or an item. The result serves
+ * Returns the longest TTL of any current or former holder of a lock or an item. The result serves
  * as an estimate for the unknown leases of locks that were acquired after the copy was taken.
  */
 export function longestHoldMs(state: ReadonlyState): number {
   const holds = (key: string): boolean => state.kv.get(key)?.request?.granted === true;
-  let longestMs = longestRecentTtlMs(state);
+  let longestMs = state.longestTtlMs;
   state.leases.scan("", null, (id, { ttlMs }) => {
     if (ttlMs <= longestMs) return true;
     const isInUse = state.workQueues.countClaims(id) > 0 || state.leaseKeys.sorted(id).some(holds);

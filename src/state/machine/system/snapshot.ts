@@ -1,9 +1,8 @@
 /**
- * Stores the cluster's ID, the recent TTLs, the effects of a restore, the skipped commands and the
+ * Stores the cluster's ID, the longest TTL, the effects of a restore, the skipped commands and the
  * postponed work in a snapshot.
  */
 
-import { recentTtls } from "../../core/lease/recent-ttls.js";
 import { count, type Field, list, struct, yesOrNo } from "../../kernel/command/field.js";
 import { storedText } from "../../kernel/snapshot/fields.js";
 import { ITEM } from "../../kernel/snapshot/format.js";
@@ -48,13 +47,13 @@ export const QUIET_TIME: Section = {
   }),
 };
 
-export const RECENT_TTLS: Section = {
-  parts: ({ recentTtls: recent }, out) => [
-    out.one(recent.currentMs > 0, ITEM.recentTtls, into => recentTtls.write(into, recent)),
+export const LONGEST_TTL: Section = {
+  parts: ({ longestTtlMs }, out) => [
+    out.one(longestTtlMs > 0, ITEM.longestTtl, into => count.write(into, longestTtlMs)),
   ],
   load: (state, read) => ({
-    [ITEM.recentTtls]: from => {
-      state.recentTtls = read(recentTtls, from);
+    [ITEM.longestTtl]: from => {
+      state.longestTtlMs = read(count, from);
     },
   }),
 };

@@ -43,18 +43,11 @@ test("an operator can choose a shorter quiet time", () => {
   expect(driver.machine.quietForMs).toBe(1_000);
 });
 
-test("a TTL is remembered for 35 to 70 days, and then a shorter one takes its place", () => {
-  const driver = new Driver();
-  const on = (day: number, ...commands: Command[]): number => {
-    driver.nowMs = day * DAY_MS;
-    driver.do({ kind: "kv.put", key: "k", value: "" });
-    if (commands.length > 0) use(driver, ...commands);
-    return longestHoldMs(restored(driver.machine, 100).state);
-  };
-  expect(on(0, grant(DAY_MS), LOCK)).toBe(DAY_MS);
-  expect(on(34, grant(2 * HOUR_MS), LOCK)).toBe(DAY_MS);
-  expect(on(69, grant(HOUR_MS), LOCK)).toBe(DAY_MS);
-  expect([on(70), on(104), on(105)]).toEqual([HOUR_MS, HOUR_MS, 0]);
+test("a TTL is still remembered after years in which only shorter TTLs were used", () => {
+  const driver = use(new Driver(), grant(2 * HOUR_MS), LOCK);
+  driver.nowMs += 1_000 * DAY_MS;
+  use(driver, grant(HOUR_MS), LOCK);
+  expect(longestHoldMs(restored(driver.machine, 100).state)).toBe(2 * HOUR_MS);
 });
 
 test("the previous format stores nothing that its release could not load", () => {
