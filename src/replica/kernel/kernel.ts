@@ -19,6 +19,7 @@ import {
   estimateWork,
   hasStoredResponse,
   isInsideForGood,
+  leaseEndedBy,
   mayDeleteOutside,
   newerOption,
   type Origin,
@@ -38,6 +39,7 @@ import type { ClusterTime, NodeTime } from "./clock/time.js";
 import type { TrustedClock } from "./clock/trusted-clock.js";
 import type { ClusterId } from "./cluster-id.js";
 import type { Gate } from "./gate/gate.js";
+import { isMarkedWith, markedLeaseId, plainLeaseId } from "./lease-ids.js";
 import type { ReplicaLimits } from "./limits.js";
 import { UNKNOWN } from "./permissions/caller.js";
 import { type EntryFormat, FORMAT_AGREEMENT_MS } from "./proposals/entry-format.js";
@@ -308,8 +310,15 @@ export class Kernel extends KernelParts {
     if (id !== null && hasStoredResponse(state, caller, id)) return null;
     const refused = checkBoundary(state, prefix, targets);
     if (refused !== null) return failureOf(refused, state.clusterTimeMs);
-    if (!targets.some(target => mayDeleteOutside(state, prefix, target))) return null;
-    return this.#notYet("a deletion that could end a lock outside the namespace", false);
+    if (targets.some(target => mayDeleteOutside(state, prefix, target)))
+      return this.#notYet("a deletion that could end a lock outside the namespace", false);
+    // The owner of a lease from outside can acquire a lock there before this command is applied.
+    const endsForeignLease = (target: Target): boolean => {
+      const lease = leaseEndedBy(state, target);
+      return lease !== null && !isMarkedWith(this.secrets, prefix, lease);
+    };
+    if (!targets.some(endsForeignLease)) return null;
+    return this.#notYet("ending a lease whose ID was not generated in this namespace", false);
   }
 
   /** Logs the command if enforced access control would deny the command. */
@@ -321,17 +330,18 @@ export class Kernel extends KernelParts {
   }
 
   /**
-   * Generates a lease id of 53 random bits. The size is limited because etcd clients receive it as
-   * a number, and most JSON parsers lose precision beyond 53 bits.
+   * Generates the ID of a lease for a call in `namespace`.
    *
-   * Very rarely, the id collides with a new lease that this node does not know yet. The caller then
+   * Very rarely, the ID collides with a new lease that this node does not know yet. The caller then
    * gets `LEASE_EXISTS` and must send a new request, because a retry would receive the stored
    * `LEASE_EXISTS` again.
    */
-  generateLeaseId(): string {
-    const { random } = this;
+  generateLeaseId(namespace: string | undefined): string {
     for (;;) {
-      const id = (random.below(2 ** 21) * 2 ** 32 + random.below(2 ** 32)).toString(16);
+      const id =
+        namespace === undefined || this.#carriesNamespaces
+          ? plainLeaseId(this.random)
+          : markedLeaseId(this.random, this.secrets, namespace);
       if (id !== "0" && this.machine.state.leases.get(id) === undefined) return id;
     }
   }

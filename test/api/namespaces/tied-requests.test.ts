@@ -126,9 +126,55 @@ describe.each([
     expect(root.call("kv.get", { key: "other" }).ok).toMatchObject({ lease });
   });
 
+  test.each(["", "other"])("a lock that a lease of %j gains during a revocation stays", outer => {
+    const { s, inside } = world();
+    const owner = new Caller(s, outer);
+    const { lease } = owner.call("lease.grant", TTL).ok;
+    s.loop.advance(200);
+    const revoked = inside.send("lease.revoke", { lease });
+    const gained = owner.send("lock.acquire", { name: "y", lease });
+    s.loop.advance(200);
+    expect([gained().error, revoked().error?.code]).toEqual([undefined, "INVALID_PARAMETER"]);
+    expect(owner.call("lock.inspect", { name: "y" }).ok.holders).toHaveLength(1);
+  });
+
+  test.each<[string, (key: string) => Request]>([
+    ["release", key => ["lock.release", { key }]],
+    ["break", key => ["lock.break", { key, force: true }]],
+    ["deletion", key => ["kv.delete", { key }]],
+    ["transaction", key => ["kv.txn", { success: [{ delete: { key } }] }]],
+  ])("a key that a lock's lease gains during a %s stays", (_, ending) => {
+    const { s, root, inside } = world();
+    const { key, lease } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+    s.loop.advance(200);
+    const ended = inside.send(...ending(key.slice("team/".length)));
+    const gained = root.send("kv.put", { key: "other", value: "", lease });
+    s.loop.advance(200);
+    expect([gained().error, ended().error?.code]).toEqual([undefined, "INVALID_PARAMETER"]);
+    expect(root.call("kv.get", { key: "other" }).ok).toMatchObject({ lease });
+  });
+
+  test.each<Request>([
+    ["lease.grant", {}],
+    ["kv.put", { key: "k", value: "" }],
+    ["kv.append", { prefix: "k", value: "" }],
+    ["kv.txn", { success: [{ put: { key: "k", value: "", ...TTL } }] }],
+    ["lock.acquire", { name: "x" }],
+    ["election.campaign", { name: "x", value: "" }],
+    ["queue.claim", { name: "q" }],
+    ["slot.claim", { job: "j", slot: 1 }],
+  ])("the lease of %s can be revoked in its namespace, through any node", (operation, params) => {
+    const { s, root, inside } = world();
+    inside.call("queue.push", { name: "q", value: "" });
+    const created = inside.call(operation, operation === "kv.txn" ? params : { ...params, ...TTL });
+    expect(created.error).toBeUndefined();
+    const [{ lease }] = root.call("lease.list").ok.leases;
+    expect(new Caller(s, "team", {}, 3).call("lease.revoke", { lease }).ok.revoked).toBe(true);
+  });
+
   test("pipelined writes keep their order, and a transaction sees them", () => {
     const { s, inside } = world();
-    const lease = "7b";
+    const { lease } = inside.call("lease.grant", TTL).ok;
     inside.send("lease.revoke", { lease });
     inside.send("lease.grant", { lease, ...TTL });
     const acquired = inside.send("lock.acquire", { name: "x", lease });
@@ -176,11 +222,13 @@ describe.each([
     }
   });
 
-  test("a token or lease that does not exist gets the same response as outside", () => {
+  test("an unknown token or a revoked lease gets the same response as outside", () => {
     const { root, inside } = world();
+    const { lease } = inside.call("lease.grant", TTL).ok;
+    inside.call("lease.revoke", { lease });
     const requests: Request[] = [
       ["lock.release", { name: "x", token: 1e9 }],
-      ["lease.revoke", { lease: "7b" }],
+      ["lease.revoke", { lease }],
     ];
     for (const request of requests) {
       const [here, there] = [inside, root].map(caller => caller.call(...request));

@@ -82,7 +82,7 @@ class Claim implements Proposer {
         onAbandon: "reclaim",
         ...fields,
         ...clockDoubt(core),
-        lease: lease ?? { id: core.generateLeaseId(), ttlMs },
+        lease: lease ?? { id: core.generateLeaseId(context.namespace), ttlMs },
       },
       identity,
       this,

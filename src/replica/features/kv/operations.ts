@@ -44,12 +44,12 @@ function setConditions(
 
 /** A put with a TTL creates a private lease for the key. */
 export const put = writing<"kv.put">(
-  (params, { core }) => {
+  (params, { core, context }) => {
     const { ttlMs } = params;
     const command = putCommand(params);
     return ttlMs === undefined
       ? command
-      : { ...command, lease: { id: core.generateLeaseId(), ttlMs } };
+      : { ...command, lease: { id: core.generateLeaseId(context.namespace), ttlMs } };
   },
   result => (result.kind === "put" ? putResult(result) : null),
 );
@@ -77,14 +77,14 @@ export const compact = writing<"kv.compact">(
 
 /** Only a transaction's append can create a private lease, so an append with a TTL becomes one. */
 export const append = writing<"kv.append">(
-  ({ ttlMs, ...params }, { core }) => {
+  ({ ttlMs, ...params }, { core, context }) => {
     if (ttlMs === undefined) return { kind: "kv.append", ...params };
     const { prefix, value, ...guard } = params;
     const step = {
       op: "append",
       prefix,
       value,
-      lease: { id: core.generateLeaseId(), ttlMs },
+      lease: { id: core.generateLeaseId(context.namespace), ttlMs },
     } as const;
     return { kind: "kv.txn", compare: [], success: [step], failure: [], ...guard };
   },

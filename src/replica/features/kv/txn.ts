@@ -28,9 +28,15 @@ import {
   type TxnStepResult,
 } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
-import { type Handler, isFailure, isRefusal, reading, writing } from "../../kernel/calls/call.js";
+import {
+  type Handler,
+  isFailure,
+  isRefusal,
+  type PendingCall,
+  reading,
+  writing,
+} from "../../kernel/calls/call.js";
 import { clockDoubt } from "../../kernel/clock/doubt.js";
-import type { ReplicaCore } from "../../kernel/core.js";
 import { denialOfCommand } from "../../kernel/permissions/authorize.js";
 import { type SpanFields, spanOf } from "../../kernel/permissions/spans.js";
 import { invalid, notFinalized } from "../../kernel/results/failure.js";
@@ -54,9 +60,9 @@ function orThrow<T extends object>(value: T | Failure): T {
 }
 
 const throughLog = writing<"kv.txn">(
-  (params, { core }) => {
-    const command = commandOf(params, core);
-    return isFailure(command) ? command : Object.assign(command, clockDoubt(core));
+  (params, call) => {
+    const command = commandOf(params, call);
+    return isFailure(command) ? command : Object.assign(command, clockDoubt(call.core));
   },
   (result, _call, params) => (result.kind === "txn" ? txnResult(result, params) : null),
 );
@@ -78,12 +84,11 @@ export const txn: Handler<"kv.txn"> = (call, params) => {
 };
 
 const read = reading<"kv.txn">((call, params) => {
-  const { core } = call;
-  const command = commandOf(params, core);
+  const command = commandOf(params, call);
   if (isFailure(command)) return command;
   const refused = denialOfCommand(call, command);
   if (refused !== null) return refused;
-  const result = core.machine.readTxn(command);
+  const result = call.core.machine.readTxn(command);
   return isRefusal(result) ? result : txnResult(result, params);
 }, isLongTxn);
 
@@ -100,12 +105,12 @@ function isLongTxn({ compare = [], success = [], failure = [] }: TxnBranches): b
 const isOneKey = ({ prefix, rangeEnd, toEnd }: SpanFields): boolean =>
   prefix === undefined && rangeEnd === undefined && toEnd !== true;
 
-type TxnCore = Pick<ReplicaCore, "generateLeaseId" | "machine">;
+type TxnCall = Pick<PendingCall<"kv.txn">, "core" | "context">;
 
-const stepsKeepLocks = ({ machine }: TxnCore): boolean =>
-  machine.entryFormat >= SINCE.stepsKeepLocks;
+const stepsKeepLocks = ({ core }: TxnCall): boolean =>
+  core.machine.entryFormat >= SINCE.stepsKeepLocks;
 
-function commandOf(params: ParamsOf<"kv.txn">, core: TxnCore): TxnCommand | Failure {
+function commandOf(params: ParamsOf<"kv.txn">, call: TxnCall): TxnCommand | Failure {
   // Reject an oversized transaction before it enters the log. Otherwise every member might decode
   // hundreds of thousands of steps only to reject them.
   if (stepsIn(params) > MAX_TXN_STEPS)
@@ -115,7 +120,7 @@ function commandOf(params: ParamsOf<"kv.txn">, core: TxnCore): TxnCommand | Fail
     );
   try {
     const { heldBy } = params;
-    const { compare, success, failure } = branchesOf(params, core);
+    const { compare, success, failure } = branchesOf(params, call);
     const command: Mutable<TxnCommand> = { kind: "kv.txn", compare, success, failure };
     if (heldBy !== undefined) command.heldBy = heldBy;
     return command;
@@ -132,11 +137,11 @@ function stepsIn({ success = [], failure = [] }: TxnBranches): number {
   return steps;
 }
 
-function branchesOf(branches: TxnBranches, core: TxnCore): Txn {
+function branchesOf(branches: TxnBranches, call: TxnCall): Txn {
   return {
     compare: (branches.compare ?? []).map(compareOf),
-    success: (branches.success ?? []).map(step => stepOf(step, core)),
-    failure: (branches.failure ?? []).map(step => stepOf(step, core)),
+    success: (branches.success ?? []).map(step => stepOf(step, call)),
+    failure: (branches.failure ?? []).map(step => stepOf(step, call)),
   };
 }
 
@@ -166,15 +171,15 @@ function named(fields: SpanFields, part: string): KeySpan {
  */
 function leaseOfStep(
   { lease, ttlMs }: { readonly lease?: string; readonly ttlMs?: number },
-  core: TxnCore,
+  { core, context }: TxnCall,
 ): PutStep["lease"] | undefined {
-  return ttlMs === undefined ? lease : { id: core.generateLeaseId(), ttlMs };
+  return ttlMs === undefined ? lease : { id: core.generateLeaseId(context.namespace), ttlMs };
 }
 
-function stepOf(step: TxnOperation, core: TxnCore): TxnStep {
+function stepOf(step: TxnOperation, call: TxnCall): TxnStep {
   if ("put" in step) {
     const { key, value = "", prev, directory, cause } = step.put;
-    const lease = leaseOfStep(step.put, core);
+    const lease = leaseOfStep(step.put, call);
     const put: Mutable<PutStep> = { op: "put", key, value };
     keep(put, step.put);
     if (lease !== undefined) put.lease = lease;
@@ -185,7 +190,7 @@ function stepOf(step: TxnOperation, core: TxnCore): TxnStep {
   }
   if ("append" in step) {
     const { prefix, value, sequence } = step.append;
-    const lease = leaseOfStep(step.append, core);
+    const lease = leaseOfStep(step.append, call);
     const named = lease === undefined ? {} : { lease };
     const numbered = sequence === undefined ? {} : { sequence };
     return { op: "append", prefix, value, ...named, ...numbered };
@@ -194,8 +199,8 @@ function stepOf(step: TxnOperation, core: TxnCore): TxnStep {
     const span = named(step.delete, "delete");
     const { prev, locks } = step.delete;
     // On older formats, every step ends the locks in its range.
-    const endsLocks = locks === true && stepsKeepLocks(core);
-    if (locks === false && !stepsKeepLocks(core))
+    const endsLocks = locks === true && stepsKeepLocks(call);
+    if (locks === false && !stepsKeepLocks(call))
       throw new InvalidTxn(notFinalized("locks", false));
     return { op: "delete", span, ...(prev ? { prev } : {}), ...(endsLocks ? { endsLocks } : {}) };
   }
@@ -203,7 +208,7 @@ function stepOf(step: TxnOperation, core: TxnCore): TxnStep {
   if ("push" in step) return { op: "push", ...pushOf(step.push) };
   if ("ack" in step) return { op: "ack", ...step.ack };
   if ("draw" in step) return { op: "draw", ...drawOf(step.draw) };
-  return { op: "txn", txn: branchesOf(step.txn, core) };
+  return { op: "txn", txn: branchesOf(step.txn, call) };
 }
 
 const appended = ({ key, revision, number }: AppendResult) =>

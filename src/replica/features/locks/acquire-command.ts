@@ -2,7 +2,7 @@
 import type { ParamsOf } from "holdfast-protocol";
 import type { AcquireCommand } from "../../../state/index.js";
 import type { Failure } from "../../coordinator/index.js";
-import type { ReplicaCore } from "../../kernel/core.js";
+import type { PendingCall } from "../../kernel/calls/call.js";
 import { invalid } from "../../kernel/results/failure.js";
 import { given } from "../../kernel/results/given.js";
 
@@ -12,14 +12,17 @@ export type AcquireParams = ParamsOf<"lock.acquire"> &
 /** Returns the lock's name, or the first name if the request is for several locks. */
 export const firstName = ({ name, names }: AcquireParams): string => name ?? names?.[0] ?? "";
 
-export function acquireCommand(core: ReplicaCore, params: AcquireParams): AcquireCommand {
+export function acquireCommand(
+  { core, context }: Pick<PendingCall<"lock.acquire">, "core" | "context">,
+  params: AcquireParams,
+): AcquireCommand {
   const { lease, ttlMs, waitMs, value, owner, labels, actor, names, mode, permits } = params;
   return {
     kind: "lock.acquire",
     name: firstName(params),
     ...(names === undefined || names.length < 2 ? {} : { names }),
     ...(permits !== undefined ? { mode: "permit", permits } : mode === undefined ? {} : { mode }),
-    lease: lease ?? { id: core.generateLeaseId(), ttlMs: ttlMs ?? 0 },
+    lease: lease ?? { id: core.generateLeaseId(context.namespace), ttlMs: ttlMs ?? 0 },
     ...given({ value, owner, labels, actor }),
     wait: (waitMs ?? 0) !== 0,
   };

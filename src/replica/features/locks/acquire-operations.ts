@@ -34,7 +34,7 @@ export const awaitRequest: Handler<"lock.wait"> = (call, { key, ...params }) =>
 function propose(call: AcquireCall, params: AcquireParams, proposer: Proposer): void {
   const { core, context, connection, operation } = call;
   const identity = identityOf(context, operation, params, connection.sessionLease);
-  const refused = core.propose(acquireCommand(core, params), identity, proposer);
+  const refused = core.propose(acquireCommand(call, params), identity, proposer);
   if (refused !== null) proposer.failed(refused);
 }
 

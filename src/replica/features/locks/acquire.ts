@@ -239,7 +239,11 @@ export class Acquire implements Proposer, Waiter, Recipient, ConnectionResource 
   #refusal(): Refusal | null {
     const { core } = this.#call;
     if (core.machine.access.mode !== "on") return null;
-    return checkPermission(core.machine.state, this.caller, acquireCommand(core, this.#params));
+    return checkPermission(
+      core.machine.state,
+      this.caller,
+      acquireCommand(this.#call, this.#params),
+    );
   }
 
   /** Returns the failure for a caller that is no longer authenticated, and otherwise null. */

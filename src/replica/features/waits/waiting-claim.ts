@@ -272,7 +272,7 @@ export class WaitingClaim<Name extends ClaimOperation>
     this.#timing.proposing(this.#proposedMs);
     const refused = core.propose(
       this.#source.command({
-        lease: lease ?? { id: core.generateLeaseId(), ttlMs },
+        lease: lease ?? { id: core.generateLeaseId(context.namespace), ttlMs },
         share,
         asksAgain: !this.#isLast,
         isCancelled: this.#isCancelled,

@@ -212,3 +212,12 @@ export function mayDeleteOutside(state: ReadonlyState, prefix: string, target: T
   const record = state.kv.get(target.deletion.key);
   return record !== undefined && checkEnding(state, prefix, record) !== null;
 }
+
+/** Returns the lease that would end with the target, given a current state. */
+export function leaseEndedBy(state: ReadonlyState, target: Target): string | null {
+  if ("lease" in target) return target.lease;
+  let record: KvRecord | undefined;
+  if ("grant" in target && target.ends) record = recordOf(state, target.grant);
+  if ("deletion" in target && "key" in target.deletion) record = state.kv.get(target.deletion.key);
+  return record !== undefined && ownsLease(state, record) ? record.lease : null;
+}
