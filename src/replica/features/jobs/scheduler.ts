@@ -19,7 +19,7 @@ import {
 } from "../../../state/index.js";
 import type { ReplicaCore } from "../../kernel/core.js";
 import { OF_CLUSTER } from "../../kernel/permissions/caller.js";
-import { nextDueMs, passedTimes, timetableOf } from "./timetable.js";
+import { coveredThroughMs, nextDueMs, passedTimes, timetableOf } from "./timetable.js";
 
 const JOBS_PER_COMMAND = 250;
 /**
@@ -40,7 +40,7 @@ interface DueJob {
 }
 
 function timeAfter(job: Job, passed: PassedTimes): number {
-  const throughMs = Math.max(job.throughMs, passed.throughMs);
+  const throughMs = Math.max(coveredThroughMs(job), passed.throughMs);
   // A further period may contain any time. The next command reports that period.
   return job.periods.length > 1
     ? throughMs + 1

@@ -9,6 +9,8 @@ import {
 import type { Calendar, Job, PassedTimes, Schedule } from "../../../state/index.js";
 
 const NEVER: Timetable = { next: () => null, latest: () => null };
+/** The most by which an update of a zone's rules is assumed to move a scheduled time. */
+const MAX_SHIFT_MS = 3 * 3_600_000;
 
 /**
  * The node that stored a schedule has validated it, but this node may have older time zone data.
@@ -57,6 +59,17 @@ export const nextDueMs = (job: Job): number | null =>
   timetableOf(job.definition).next(job.throughMs);
 
 /**
+ * Returns the time after which this node's timetable contains new runs. The leader that wrote
+ * `nextMs` saw no run between `throughMs` and `nextMs`. If this node sees a time there, its rules
+ * for the zone differ. That time repeats a local time that has a record, unless it is close enough
+ * to `nextMs` to be the next run. With equal rules, no time lies in between.
+ */
+export function coveredThroughMs({ periods, throughMs, nextMs }: Job): number {
+  if (periods.length > 0) return throughMs;
+  return Math.max(throughMs, Math.min(throughMs + MAX_SHIFT_MS, nextMs - MAX_SHIFT_MS - 1));
+}
+
+/**
  * Finds the times that have passed in the job's oldest period, or in its current schedule if it has
  * no periods. The cost does not depend on how many times have passed.
  */
@@ -67,9 +80,11 @@ export function passedTimes(job: Job, nowMs: number): PassedTimes {
   const timetable =
     period?.times === "none" ? NEVER : timetableOf(period?.schedule ?? job.definition);
   const { name, version } = job;
-  const firstMs = timetable.next(job.throughMs);
+  const firstMs = timetable.next(coveredThroughMs(job));
   if (firstMs === null || firstMs > untilMs) {
-    const throughMs = period === undefined ? job.throughMs : untilMs;
+    // The job moves past a repeated time, so that no later period or leader makes that time due.
+    const advances = period !== undefined || (nextDueMs(job) ?? Infinity) <= untilMs;
+    const throughMs = advances ? untilMs : job.throughMs;
     return { job: name, version, throughMs, firstMs: 0, previousMs: 0, lastMs: 0 };
   }
   const lastMs = timetable.latest(untilMs) ?? firstMs;
