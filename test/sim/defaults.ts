@@ -149,6 +149,7 @@ export const FIXED_SCENARIOS = [
   "expiry",
   "sharedKey",
   "slowDisks",
+  "lateCleanUp",
 ] as const;
 export type FixedScenario = (typeof FIXED_SCENARIOS)[number];
 

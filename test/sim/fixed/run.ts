@@ -11,6 +11,7 @@ import { divergence } from "./divergence.js";
 import { expiry } from "./expiry.js";
 import { failedSnapshot } from "./failed-snapshot.js";
 import { fullState } from "./full-state.js";
+import { lateCleanUp } from "./late-clean-up.js";
 import { latentDamage } from "./latent-damage.js";
 import { outage } from "./outage.js";
 import { resentItemClaim, resentRunClaim } from "./resent-claims.js";
@@ -32,6 +33,7 @@ const SCENARIOS: Readonly<Record<Exclude<FixedScenario, "damagedDisk">, Steps>> 
   expiry,
   sharedKey,
   slowDisks,
+  lateCleanUp,
 };
 
 /** By this time the cluster has a leader and writes the current entry format. */

@@ -21,10 +21,10 @@ export const COPIES: readonly Bug[] = [
     file: "dist/etcd/v3/backend.js",
     find: 'connection.call("kv.delete", params,',
     replace: 'connection.call("kv.delete", { key: params.key },',
-    withinSeeds: 20,
+    withinSeeds: 1,
     why: "the retry's client keeps working while the next client gets the lock",
     by: /believes it holds/,
-    overrides: RETRIERS,
+    overrides: { scenario: "lateCleanUp" },
   },
   {
     name: "an Unlock that the network has delayed releases the next grant",
