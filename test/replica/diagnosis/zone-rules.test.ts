@@ -85,12 +85,12 @@ test.each<[string, readonly Member[], RegExp]>([
   [
     "another version of Node.js on one member",
     [{}, { builtIn: NEW }],
-    /warning: .* built into n1.* built into n2.* can run twice/,
+    /warning: .* built into n1.* built into n2.* can gain or lose a run/,
   ],
   [
     "a rollout of --zone-dir",
     [{ file: NEW }, FIXED],
-    /warning: .* built into n1.* that n2 has loaded.* can run twice/,
+    /warning: .* built into n1.* that n2 has loaded.* can gain or lose a run/,
   ],
   [
     "files that were updated after the start",

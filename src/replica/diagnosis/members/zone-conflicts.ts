@@ -32,10 +32,9 @@ export type ZoneConflicts = (tz: string) => readonly ZoneConflict[];
 type Suspicion = Omit<ZoneConflict, "differences" | "isHarmless"> & { readonly isHarmless?: true };
 type Member = ZoneReport & ZoneOffsets & { readonly name: string };
 
-const TWICE = "If the leader changes between the two times, the job can run twice.";
+const MOVED_RUN = "If the leader changes, the job can gain or lose a run.";
 const WRONG_TIME = "The job may run at the wrong local time.";
-const RESTART =
-  "one at a time, the leader last. Do not restart them between a day's old and new time, or that run can be repeated.";
+const RESTART = "one at a time, the leader last.";
 const USE_FILES = `Update the package tzdata on all nodes, and restart the nodes with --zone-dir /usr/share/zoneinfo, ${RESTART}`;
 const RESTART_ALL = `Update the zone files on all nodes, and restart the nodes ${RESTART}`;
 
@@ -55,7 +54,7 @@ const usedBy = (member: Member): RuleSource =>
 function betweenMembers(first: Member, other: Member): Suspicion {
   const isSetUp = [first, other].every(({ usesFiles }) => usesFiles);
   const advice = isSetUp ? RESTART_ALL : USE_FILES;
-  return { sources: [usedBy(first), usedBy(other)], consequence: TWICE, advice };
+  return { sources: [usedBy(first), usedBy(other)], consequence: MOVED_RUN, advice };
 }
 
 function withFiles(member: Member): Suspicion[] {
