@@ -95,7 +95,7 @@ const VALUE_FLAGS: readonly (readonly [flag: string, value: string, says: string
     "quiet-time",
     "duration",
     "how long no locks are granted after --force-new-cluster or a restore (default: the " +
-      "longest TTL that a lock or item has used, at least 1m)",
+      "longest recorded TTL of a lock or item, at least 1m)",
   ],
   [
     "skip-command",

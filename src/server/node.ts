@@ -163,7 +163,7 @@ function makeLog(
     );
   if (isForced && quietMs !== null)
     logger.warn(
-      "--quiet-time replaces the default, which is the longest TTL that a lock or item has used; " +
+      "--quiet-time replaces the default, which is the longest recorded TTL of a lock or item; " +
         "a holder with a longer TTL may still be working when its lock is granted again",
     );
   const sized = withMemory(DEFAULT_LOG_LIMITS, memoryBesideHeap());

@@ -46,6 +46,7 @@ export * from "./features/jobs/read.js";
 export * from "./features/jobs/reports/read.js";
 export { jobsShare } from "./features/jobs/run-history/budget.js";
 export * from "./features/jobs/slots/read.js";
+export * from "./features/namespaces/before-finalizing.js";
 export * from "./features/namespaces/boundary.js";
 export * from "./features/namespaces/inside.js";
 export * from "./features/namespaces/last-requests.js";

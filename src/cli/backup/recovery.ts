@@ -94,7 +94,7 @@ const quietText = ({ quietForMs }: Restore): string =>
     : `The quiet time ends in ${formatDuration(quietForMs)}. Until then, the cluster grants no locks, runs or items, and issues no numbers.`;
 
 const QUIET_ADVICE =
-  "By default, the quiet time is the longest TTL that a lock or item has ever used. " +
+  "By default, the quiet time is the longest TTL of a lock or item that the data records. " +
   "Once all programs with long TTLs have stopped, you can shorten it with holdfast recovery quiet-time.";
 
 const SET = "holdfast seq NAME --set NUMBER --after-restore";

@@ -18,9 +18,10 @@ import {
   encodeCommand,
   estimateWork,
   hasStoredResponse,
+  holdsOutside,
   isInsideForGood,
-  leaseEndedBy,
-  mayDeleteOutside,
+  leasesEndedBy,
+  mayReachOutside,
   newerOption,
   type Origin,
   type RequestIdentity,
@@ -47,7 +48,13 @@ import { HeldWrites } from "./proposals/held-writes.js";
 import { callerOf, type Proposer, type ProposingCall } from "./proposals/proposal.js";
 import type { Proposals } from "./proposals/proposals.js";
 import type { Reads } from "./reads/reads.js";
-import { leaderNotUpgraded, loading, notFinalized, unavailable } from "./results/failure.js";
+import {
+  invalid,
+  leaderNotUpgraded,
+  loading,
+  notFinalized,
+  unavailable,
+} from "./results/failure.js";
 import { failureOf } from "./results/refusals.js";
 import type { PeerRpc } from "./rpc/peer-rpc.js";
 
@@ -119,6 +126,13 @@ const invalidCommand = (kind: string, why: string): Failure => ({
   code: "INTERNAL",
   message: `${kind} cannot be written to the log (${why}); this is a bug in Holdfast, please report it`,
 });
+
+const foreignLease = (): Failure =>
+  invalid(
+    "lease",
+    "this would end a lease that was created or is used outside the namespace, which cannot be " +
+      "checked until the upgrade is finalized; use the full name and endpoints that have no path",
+  );
 
 export class Kernel extends KernelParts {
   /** Installing a snapshot replaces the machine, so never keep a reference to it. */
@@ -216,6 +230,9 @@ export class Kernel extends KernelParts {
     if (call === undefined || prefix === undefined)
       return this.#submit(command, identity, proposer, undefined, repeatable, onlyInTerm);
 
+    // The caller could not revoke such a lease.
+    if (command.kind === "lease.grant" && !this.mayEndLease(prefix, command.lease))
+      return this.#notYet("choosing the ID of a lease in a namespace", false);
     const targets = targetsOf(command, prefix);
     const needsCheck = !isInsideForGood(this.machine.state, prefix, targets);
     const carried = needsCheck ? prefix : undefined;
@@ -310,15 +327,19 @@ export class Kernel extends KernelParts {
     if (id !== null && hasStoredResponse(state, caller, id)) return null;
     const refused = checkBoundary(state, prefix, targets);
     if (refused !== null) return failureOf(refused, state.clusterTimeMs);
-    if (targets.some(target => mayDeleteOutside(state, prefix, target)))
-      return this.#notYet("a deletion that could end a lock outside the namespace", false);
-    // The owner of a lease from outside can acquire a lock there before this command is applied.
-    const endsForeignLease = (target: Target): boolean => {
-      const lease = leaseEndedBy(state, target);
-      return lease !== null && !isMarkedWith(this.secrets, prefix, lease);
-    };
-    if (!targets.some(endsForeignLease)) return null;
-    return this.#notYet("ending a lease whose ID was not generated in this namespace", false);
+    if (targets.some(target => mayReachOutside(state, prefix, target)))
+      return this.#notYet("a call that could end a lock outside the namespace", false);
+    const isSafe = (lease: string): boolean =>
+      this.mayEndLease(prefix, lease) && !holdsOutside(state, prefix, lease);
+    return targets.every(one => leasesEndedBy(state, one).every(isSafe)) ? null : foreignLease();
+  }
+
+  /**
+   * Before finalizing, a namespace ends only its own leases, because the owner of another lease can
+   * acquire a lock outside between this node's check and the command.
+   */
+  mayEndLease(prefix: string, lease: string): boolean {
+    return this.#carriesNamespaces || isMarkedWith(this.secrets, prefix, lease);
   }
 
   /** Logs the command if enforced access control would deny the command. */

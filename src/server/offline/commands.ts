@@ -102,8 +102,8 @@ const recoveryVariables = (): Flags =>
 
 function restoreCommand(): Command {
   const quiet =
-    "how long no locks are granted after the restore (default: the longest TTL that a " +
-    "lock or item has used, at least 1m)";
+    "how long no locks are granted after the restore (default: the longest recorded TTL of " +
+    "a lock or item, at least 1m)";
   const hold =
     "issue no number from a sequence until it is set (default, except with --keep-sequences " +
     "and for a copy of etcd)";

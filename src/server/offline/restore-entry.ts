@@ -19,7 +19,7 @@ export const QUIET_MS = 60_000;
 
 export interface RestoreEntryOptions {
   /**
-   * How long the cluster grants no locks. Null means the longest TTL of any current or recent
+   * How long the cluster grants no locks. Null means the longest TTL of any current or former
    * holder of a lock or a queue item, but at least a minute.
    */
   readonly quietMs: number | null;

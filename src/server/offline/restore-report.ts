@@ -34,7 +34,7 @@ export function restoreReport(restored: Restored): string {
     quietMs === 0
       ? "locks are granted as soon as the cluster has started"
       : `locks are granted ${quietMs / 1_000} s after the start, so that the old cluster's ` +
-        "holders can stop; by default, this is the longest TTL that a lock or item has used",
+        "holders can stop; if a program may have used a longer TTL, pass that TTL as --quiet-time",
     keepsLeases
       ? "the leases of this copy of etcd can be renewed, because --quiet-time 0 declares it exact"
       : "leases in the backup cannot be renewed, so running programs acquire their locks again",

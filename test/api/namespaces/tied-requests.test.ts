@@ -142,7 +142,10 @@ describe.each([
     ["release", key => ["lock.release", { key }]],
     ["break", key => ["lock.break", { key, force: true }]],
     ["deletion", key => ["kv.delete", { key }]],
-    ["transaction", key => ["kv.txn", { success: [{ delete: { key } }] }]],
+    [
+      "transaction",
+      key => ["kv.txn", { success: [{ delete: { key: "42" } }, { delete: { key } }] }],
+    ],
   ])("a key that a lock's lease gains during a %s stays", (_, ending) => {
     const { s, root, inside } = world();
     const { key, lease } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
@@ -170,6 +173,44 @@ describe.each([
     expect(created.error).toBeUndefined();
     const [{ lease }] = root.call("lease.list").ok.leases;
     expect(new Caller(s, "team", {}, 3).call("lease.revoke", { lease }).ok.revoked).toBe(true);
+  });
+
+  test.each<[string, (token: number) => Request]>([
+    ["token", token => ["lock.break", { name: "x", token, force: true }]],
+    ["key", token => ["lock.release", { key: `x/${`${token}`.padStart(20, "0")}` }]],
+    ["deleted key", token => ["kv.delete", { key: `x/${`${token}`.padStart(20, "0")}` }]],
+  ])("a multi-lock that receives the %s of an ending in progress stays", (_, ending) => {
+    const { s, root, inside } = world();
+    const { revision } = root.call("kv.put", { key: "a", value: "" }).ok;
+    const ended = inside.send(...ending(revision + 1));
+    root.send("lock.acquire", { names: ["team/x", "other"], ...TTL });
+    s.loop.advance(300);
+    expect(ended().error?.code).toBe("INVALID_PARAMETER");
+    expect(root.call("lock.inspect", { name: "other" }).ok.holders).toHaveLength(1);
+  });
+
+  test("an etcd client's request for the namespace's own name survives a concurrent deletion", () => {
+    const { s, root, inside } = world();
+    const { lease } = root.call("lease.grant", TTL).ok;
+    inside.send("kv.delete", { key: lease });
+    root.send("kv.put", { key: `team/${lease}`, value: "", lease });
+    s.loop.advance(300);
+    expect(root.call("lock.inspect", { name: "team" }).ok.holders).toHaveLength(1);
+  });
+
+  test("a lock with a lease from outside can be annotated", () => {
+    const { root, inside } = world();
+    const { token } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+    inside.send("lock.annotate", { name: "x", token, progress: "1" });
+    expect(inside.call("lock.annotate", { name: "x", token, progress: "2" }).error).toBeUndefined();
+  });
+
+  test("every new lease can be revoked", () => {
+    const { inside } = world();
+    for (let count = 0; count < 100; count++) {
+      const { lease } = inside.call("lease.grant", TTL).ok;
+      expect(inside.call("lease.revoke", { lease }).error).toBeUndefined();
+    }
   });
 
   test("pipelined writes keep their order, and a transaction sees them", () => {
@@ -226,8 +267,9 @@ describe.each([
     const { root, inside } = world();
     const { lease } = inside.call("lease.grant", TTL).ok;
     inside.call("lease.revoke", { lease });
+    const { revision } = root.call("kv.put", { key: "other", value: "" }).ok;
     const requests: Request[] = [
-      ["lock.release", { name: "x", token: 1e9 }],
+      ["lock.release", { name: "x", token: revision }],
       ["lease.revoke", { lease }],
     ];
     for (const request of requests) {
@@ -287,4 +329,49 @@ test("a write that waits for its barrier while the upgrade is finalized carries 
   expect(tied?.error.message).toContain("also holds something outside");
   expect(free?.ok).toMatchObject({ deleted: 0 });
   expectUntouched();
+});
+
+describe("before finalizing", () => {
+  function world() {
+    const s = MixedCluster.upgraded();
+    return { s, root: new Caller(s, ""), inside: new Caller(s, "team", {}, 2) };
+  }
+
+  test("a lease that could not be revoked is not granted", () => {
+    const { root, inside } = world();
+    const { error } = inside.call("lease.grant", { lease: "7b", ...TTL });
+    expect(error.message).toContain("choosing the ID of a lease in a namespace needs");
+    expect(root.call("lease.list").ok.leases).toEqual([]);
+  });
+
+  test("clearing deletes nothing if a lock has a lease from outside", () => {
+    const { root, inside } = world();
+    root.call("lock.acquire", { name: "team/x", ...TTL });
+    inside.call("lock.acquire", { name: "a", ...TTL });
+    const { error } = inside.call("namespace.clear", { force: true });
+    expect(error).toMatchObject({ code: "NAMESPACE_IN_USE", details: { locks: 2 } });
+    expect(error.message).toContain("lock x could also end");
+  });
+
+  test.each(["", "team"])("stopping a run of %j spares a lock outside on its lease", claimedIn => {
+    const { s, root, inside } = world();
+    const job = claimedIn === "" ? "team/j" : "j";
+    const { lease } = new Caller(s, claimedIn).call("slot.claim", { job, slot: 1, ...TTL }).ok;
+    root.call("lock.acquire", { name: "other", lease });
+    const { error } = inside.call("job.stop", { job: "j", graceMs: 0 });
+    expect(error.message).toContain("use the full name");
+    s.loop.advance(3_000);
+    expect(root.call("lock.inspect", { name: "other" }).ok.holders).toHaveLength(1);
+  });
+
+  test("a run of the namespace can be stopped", () => {
+    const { inside } = world();
+    inside.call("slot.claim", { job: "j", slot: 1, ...TTL });
+    expect(inside.call("job.stop", { job: "j" }).ok.stopping).toEqual([1]);
+  });
+});
+
+test("after finalizing, a lease ID in a namespace fits a JSON number", () => {
+  const { lease } = new Caller(new Cluster(3), "team").call("lease.grant", TTL).ok;
+  expect(Number.parseInt(lease, 16)).toBeLessThan(2 ** 53);
 });

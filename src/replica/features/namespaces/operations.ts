@@ -48,7 +48,9 @@ const denial = ({ core, caller, operation }: Call, need: Need, prefix: string): 
   });
 
 const surveyFor = ({ core }: Call, prefix: string) =>
-  surveyNamespace(core.machine.state, prefix, core.wall.nowMs());
+  surveyNamespace(core.machine.state, prefix, core.wall.nowMs(), lease =>
+    core.mayEndLease(prefix, lease),
+  );
 
 function* inspection(
   call: Call,
@@ -117,7 +119,7 @@ function explained(prefix: string, obstacle: Obstacle, inUse: InUse): string {
     case "busySequence":
       return `a program keeps allocating numbers of sequence ${name}; stop the program and retry`;
     case "tiedLock":
-      return `ending a request for lock ${name} would also end a lock, key or claim outside the namespace; retry when the request has ended, or stop the program that made it`;
+      return `ending a request for lock ${name} could also end a lock, key or claim outside the namespace; retry when the request has ended, or stop the program that made it`;
   }
 }
 

@@ -24,7 +24,7 @@ type Stop = CommandOf<"job.stop">;
 type Selection = { readonly job: string; readonly slot?: number; readonly requested?: boolean };
 
 export const stopWork = (state: ReadonlyState, command: Selection): number =>
-  (1 + claimsOf(state, command).length) * WORK.move;
+  (1 + claimsToStop(state, command).length) * WORK.move;
 
 export function applyJobStop(state: ReplicatedState, command: Stop): CommandResult {
   const { job: name, by, why, graceMs } = command;
@@ -32,7 +32,7 @@ export function applyJobStop(state: ReplicatedState, command: Stop): CommandResu
   if (refused !== null) return refused;
   if ((graceMs ?? 0) > state.limits.maxGraceMs) return invalid("graceMs");
   const job = state.jobs.get(name);
-  const claims = claimsOf(state, command);
+  const claims = claimsToStop(state, command);
   if (job === undefined && claims.length === 0 && state.slots.job(name) === undefined)
     return refuse("NO_SUCH_JOB", { job: name });
   const busy = state.applying.take((1 + claims.length) * WORK.move);
@@ -46,7 +46,10 @@ export function applyJobStop(state: ReplicatedState, command: Stop): CommandResu
 }
 
 /** Returns the claims that the command stops, highest slot first. */
-function claimsOf(state: ReadonlyState, { job, slot, requested }: Selection): ActiveRequest[] {
+export function claimsToStop(
+  state: ReadonlyState,
+  { job, slot, requested }: Selection,
+): ActiveRequest[] {
   const claims: ActiveRequest[] = [];
   if (requested === true) return claims;
   let examined = 0;

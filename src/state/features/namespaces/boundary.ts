@@ -10,7 +10,7 @@ import type { PutStep, Txn } from "../../core/kv/command-types.js";
 import type { KvRecord } from "../../core/kv/record.js";
 import { isSequencedForm, lockNameOfNewKey } from "../../core/kv/sequence.js";
 import { recordOf } from "../../core/lock/grant-status.js";
-import type { Command, GrantRef, KeySpan } from "../../kernel/command/command.js";
+import type { Command, CommandOf, GrantRef, KeySpan } from "../../kernel/command/command.js";
 import type { Refusal } from "../../kernel/command/result.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
 import {
@@ -28,7 +28,8 @@ export type Target =
   | GrantTarget
   | { readonly put: Put }
   | { readonly deletion: KeySpan }
-  | { readonly lease: string };
+  | { readonly lease: string }
+  | { readonly stop: CommandOf<"job.stop"> };
 
 interface LockTarget {
   readonly lock: string;
@@ -79,6 +80,9 @@ function partsOf(command: Command): Target[] {
       return [{ lease: command.lease }];
     case "lock.acquire":
       return (command.names ?? [command.name]).map(lock => ({ lock }));
+    // Only before finalizing can the lease of a run hold another lock.
+    case "job.stop":
+      return [{ stop: command }];
     case "lock.configure":
       return [{ lock: command.name }];
   }
@@ -202,22 +206,4 @@ export function isInsideForGood(
     return record !== undefined && !(target.ends && ownsLease(state, record));
   };
   return targets.every(isSettled) && checkBoundary(state, prefix, targets) === null;
-}
-
-/** Whether a deletion needs its namespace in the log, given a current state. */
-export function mayDeleteOutside(state: ReadonlyState, prefix: string, target: Target): boolean {
-  if (!("deletion" in target)) return false;
-  // A range also covers the requests that are created before the command is applied.
-  if (!("key" in target.deletion)) return true;
-  const record = state.kv.get(target.deletion.key);
-  return record !== undefined && checkEnding(state, prefix, record) !== null;
-}
-
-/** Returns the lease that would end with the target, given a current state. */
-export function leaseEndedBy(state: ReadonlyState, target: Target): string | null {
-  if ("lease" in target) return target.lease;
-  let record: KvRecord | undefined;
-  if ("grant" in target && target.ends) record = recordOf(state, target.grant);
-  if ("deletion" in target && "key" in target.deletion) record = state.kv.get(target.deletion.key);
-  return record !== undefined && ownsLease(state, record) ? record.lease : null;
 }

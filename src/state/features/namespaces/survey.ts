@@ -10,6 +10,7 @@ import {
   mutesInside,
   namespaceEnd,
   namespaceOf,
+  ownsLease,
   reachesOutside,
   reachWork,
   runOfLock,
@@ -73,10 +74,12 @@ export function settingsReset(
   return reset.length === 0 ? null : Object.fromEntries(reset);
 }
 
+/** `mayEnd` says whether the namespace may end a lease that was created for a lock. */
 export function* surveyNamespace(
   state: ReadonlyState,
   prefix: string,
   wallMs: number,
+  mayEnd: (lease: string) => boolean,
 ): Steps<NamespaceSurvey> {
   const { workQueues, partitions, expectations } = state;
   const end = namespaceEnd(prefix);
@@ -84,7 +87,7 @@ export function* surveyNamespace(
   const inUse = { locks: 0, runs: 0, claims: 0, workers: 0 };
   const survey: NamespaceSurvey = { counts, inUse, hasSettings: false, tiedLock: null };
 
-  yield* surveyKeys(state, prefix, survey);
+  yield* surveyKeys(state, prefix, survey, mayEnd);
   yield* eachName([workQueues.records], prefix, name => {
     const queue = workQueues.get(name) as WorkQueue;
     counts.queues++;
@@ -111,7 +114,12 @@ export function* surveyNamespace(
 }
 
 /** Counts the locks, and takes all other keys with the prefix for plain keys. */
-function* surveyKeys(state: ReadonlyState, prefix: string, survey: NamespaceSurvey): Steps {
+function* surveyKeys(
+  state: ReadonlyState,
+  prefix: string,
+  survey: NamespaceSurvey,
+  mayEnd: (lease: string) => boolean,
+): Steps {
   const { kv, lockQueues } = state;
   const { counts, inUse } = survey;
   const end = namespaceEnd(prefix);
@@ -131,7 +139,8 @@ function* surveyKeys(state: ReadonlyState, prefix: string, survey: NamespaceSurv
       for (let at = 0; at < size; at++) {
         const record = kv.get(queue?.keyAt(at) ?? "");
         if (record === undefined) break;
-        if (reachesOutside(state, prefix, record)) survey.tiedLock ??= name;
+        const isForeign = ownsLease(state, record) && !mayEnd(record.lease);
+        if (isForeign || reachesOutside(state, prefix, record)) survey.tiedLock ??= name;
         if (isStepOver(reachWork(state, record))) yield;
       }
     }

@@ -161,7 +161,7 @@ describe.each([
     w.fill("a/");
     tie(w);
     const before = w.tables();
-    expect(failureOf(w, w.page(FORCE))?.message).toContain("lock z would also end");
+    expect(failureOf(w, w.page(FORCE))?.message).toContain("lock z could also end");
     expect(w.tables()).toEqual(before);
   });
 
@@ -169,7 +169,7 @@ describe.each([
     const w = new World();
     const rest = begin(w);
     tie(w);
-    expect(() => w.clear({ ...rest, ...FORCE })).toThrow("lock z would also end");
+    expect(() => w.clear({ ...rest, ...FORCE })).toThrow("lock z could also end");
     expect(w.state.kv.size).toBe(2);
   });
 });
@@ -267,7 +267,7 @@ test("counting yields to other work", () => {
   const lease = w.lease();
   w.results(...times(1_000, n => w.own.call("lock.acquire", { name: `a/${n}`, lease })));
   w.results(...times(1_000, n => w.own.call("queue.push", { name: `a/${n}`, value: "" })));
-  expect([...surveyNamespace(w.state, "a/", 0)]).toHaveLength(6);
+  expect([...surveyNamespace(w.state, "a/", 0, () => true)]).toHaveLength(6);
 });
 
 test("a full state can be cleared", () => {
