@@ -53,9 +53,45 @@ function write(log: LogWriter, outside: readonly Command[]): void {
   for (const command of attempts(key, name, createRevision)) log.apply({ command, namespace });
 }
 
-export const NAMESPACE_LOGS = Object.entries(OUTSIDE).map(
-  ([name, outside]): Scenario => ({
+const OWN_LEASE: Command = { ...acquire("a/x", ""), lease: { id: "1", ttlMs: 5_000 } };
+const beside = (...commands: Command[]) => [lease("1"), acquire("a/x", "1"), ...commands];
+
+/** The lock `a/x` is held on the lease `1`, and may share its request or its lease. */
+const TIES: Readonly<Record<string, readonly Command[]>> = {
+  nothing: [OWN_LEASE],
+  "a lock of the same request": [lease("1"), { ...acquire("a/x", "1"), names: ["a/x", "b"] }],
+  "a key on its own lease": [OWN_LEASE, { kind: "kv.put", key: "b", value: "", lease: "1" }],
+  "a lock of the same lease": beside(acquire("a", "1")),
+  "a directory": beside(txn({ op: "put", key: "a/d/", value: "", lease: "1", isDirectory: true })),
+  "a partition set": beside(JOIN),
+  "an item": beside(
+    { kind: "queue.push", name: "b", items: [{ value: "" }] },
+    { kind: "queue.claim", name: "b", lease: "1", limit: 1, asksAgain: false },
+  ),
+};
+
+function writeEndings(log: LogWriter, tie: readonly Command[]): void {
+  batch(log, ...tie);
+  const [{ key = "" } = {}] = log.state.kv.values("a/x/", "a/x0");
+  const endings: Command[] = [
+    { kind: "lock.yield", grant: { name: "a/x" }, graceMs: 0 },
+    { kind: "lease.lengthen", lease: "1", ttlMs: 3_600_000 },
+    { kind: "job.stop", job: "a/x", by: "", why: "" },
+    txn({ op: "delete", span: { key } }),
+    { kind: "kv.delete", span: { key } },
+    { kind: "lock.release", grant: { key } },
+    { kind: "lease.revoke", lease: "1" },
+  ];
+  for (const command of endings) log.apply({ command, namespace });
+}
+
+export const NAMESPACE_LOGS: readonly Scenario[] = [
+  ...Object.entries(OUTSIDE).map(([name, outside]) => ({
     name: `a namespace beside ${name}`,
-    write: log => write(log, outside),
-  }),
-);
+    write: (log: LogWriter) => write(log, outside),
+  })),
+  ...Object.entries(TIES).map(([name, tie]) => ({
+    name: `a lock in a namespace that is tied to ${name}`,
+    write: (log: LogWriter) => writeEndings(log, tie),
+  })),
+];
