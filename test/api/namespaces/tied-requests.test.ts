@@ -364,6 +364,56 @@ describe("before finalizing", () => {
     expect(root.call("lock.inspect", { name: "other" }).ok.holders).toHaveLength(1);
   });
 
+  test("a missing key is not deleted if an etcd client could create it as a request", () => {
+    const { root, inside } = world();
+    const { lease } = root.call("lease.grant", TTL).ok;
+    const { error } = inside.call("kv.txn", { success: [{ delete: { key: lease } }] });
+    expect(error.message).toContain("could end a lock");
+  });
+
+  test("a missing key that cannot become a request can be deleted", () => {
+    const { inside } = world();
+    const { key } = inside.call("lock.acquire", { name: "x", ...TTL }).ok;
+    inside.call("lock.release", { key });
+    for (const missing of [key, "4/2"])
+      expect(inside.call("kv.delete", { key: missing }).ok).toMatchObject({ deleted: 0 });
+  });
+
+  test("a lock on a session from outside can be deleted and cleared", () => {
+    const { s, root, inside } = world();
+    const { lease } = root.call("lease.grant", TTL).ok;
+    const { key } = inside.call("lock.acquire", { name: "x", lease }).ok;
+    expect(inside.call("kv.delete", { key }).ok).toMatchObject({ deleted: 1 });
+    inside.call("lock.acquire", { name: "y", lease });
+    const cleared = inside.send("namespace.clear", { force: true });
+    s.loop.advance(300);
+    expect(cleared().error).toBeUndefined();
+    expect(root.call("kv.range", { prefix: "team/" }).ok.records).toEqual([]);
+  });
+
+  test("a follower that has not applied a request from outside can annotate or release it", () => {
+    const { s, root, inside } = world();
+    const { lease } = root.call("lease.grant", TTL).ok;
+    s.log(2).lagging = true;
+    const { token } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
+    root.call("kv.put", { key: `team/y/${lease}`, value: "", lease });
+    const annotated = inside.send("lock.annotate", { name: "x", token, progress: "1" });
+    const released = inside.send("lock.release", { key: `y/${lease}` });
+    s.loop.advance(200);
+    s.log(2).lagging = false;
+    s.log(2).catchUp();
+    s.loop.advance(200);
+    expect([annotated().error, released().error]).toEqual([undefined, undefined]);
+    expect(released().ok.released).toBe(true);
+  });
+
+  test("a shorter lease ID that starts with the namespace's mark is from outside", () => {
+    const { root, inside } = world();
+    const lease = inside.call("lease.grant", TTL).ok.lease.slice(0, 13);
+    root.call("lease.grant", { lease, ...TTL });
+    expect(inside.call("lease.revoke", { lease }).error.message).toContain("outside the namespace");
+  });
+
   test("a run of the namespace can be stopped", () => {
     const { inside } = world();
     inside.call("slot.claim", { job: "j", slot: 1, ...TTL });
