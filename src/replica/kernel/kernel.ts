@@ -18,7 +18,6 @@ import {
   encodeCommand,
   estimateWork,
   hasStoredResponse,
-  holdsOutside,
   isInsideForGood,
   leasesEndedBy,
   mayReachOutside,
@@ -130,8 +129,8 @@ const invalidCommand = (kind: string, why: string): Failure => ({
 const foreignLease = (): Failure =>
   invalid(
     "lease",
-    "this would end a lease that was created or is used outside the namespace, which cannot be " +
-      "checked until the upgrade is finalized; use the full name and endpoints that have no path",
+    "this would end a lease that was not created with the same path, which is unsafe until the " +
+      "upgrade is finalized; use the full name and endpoints that have no path",
   );
 
 export class Kernel extends KernelParts {
@@ -329,9 +328,8 @@ export class Kernel extends KernelParts {
     if (refused !== null) return failureOf(refused, state.clusterTimeMs);
     if (targets.some(target => mayReachOutside(state, prefix, target)))
       return this.#notYet("a call that could end a lock outside the namespace", false);
-    const isSafe = (lease: string): boolean =>
-      this.mayEndLease(prefix, lease) && !holdsOutside(state, prefix, lease);
-    return targets.every(one => leasesEndedBy(state, one).every(isSafe)) ? null : foreignLease();
+    const leases = targets.flatMap(target => leasesEndedBy(state, target));
+    return leases.every(lease => this.mayEndLease(prefix, lease)) ? null : foreignLease();
   }
 
   /**

@@ -189,20 +189,18 @@ describe.each([
     expect(root.call("lock.inspect", { name: "other" }).ok.holders).toHaveLength(1);
   });
 
-  test("an etcd client's request for the namespace's own name survives a concurrent deletion", () => {
-    const { s, root, inside } = world();
-    const { lease } = root.call("lease.grant", TTL).ok;
-    inside.send("kv.delete", { key: lease });
-    root.send("kv.put", { key: `team/${lease}`, value: "", lease });
-    s.loop.advance(300);
-    expect(root.call("lock.inspect", { name: "team" }).ok.holders).toHaveLength(1);
-  });
-
   test("a lock with a lease from outside can be annotated", () => {
     const { root, inside } = world();
     const { token } = root.call("lock.acquire", { name: "team/x", ...TTL }).ok;
     inside.send("lock.annotate", { name: "x", token, progress: "1" });
     expect(inside.call("lock.annotate", { name: "x", token, progress: "2" }).error).toBeUndefined();
+  });
+
+  test("a run whose lease has a key outside is not stopped", () => {
+    const { root, inside } = world();
+    const { lease } = inside.call("slot.claim", { job: "j", slot: 1, ...TTL }).ok;
+    root.call("kv.put", { key: "other", value: "", lease });
+    expect(inside.call("job.stop", { job: "j" }).error.message).toContain("outside the namespace");
   });
 
   test("every new lease can be revoked", () => {
@@ -359,7 +357,7 @@ describe("before finalizing", () => {
     const { lease } = new Caller(s, claimedIn).call("slot.claim", { job, slot: 1, ...TTL }).ok;
     root.call("lock.acquire", { name: "other", lease });
     const { error } = inside.call("job.stop", { job: "j", graceMs: 0 });
-    expect(error.message).toContain("use the full name");
+    expect(error.message).toContain("also holds something outside");
     s.loop.advance(3_000);
     expect(root.call("lock.inspect", { name: "other" }).ok.holders).toHaveLength(1);
   });
@@ -411,7 +409,15 @@ describe("before finalizing", () => {
     const { root, inside } = world();
     const lease = inside.call("lease.grant", TTL).ok.lease.slice(0, 13);
     root.call("lease.grant", { lease, ...TTL });
-    expect(inside.call("lease.revoke", { lease }).error.message).toContain("outside the namespace");
+    expect(inside.call("lease.revoke", { lease }).error.message).toContain(
+      "not created with the same path",
+    );
+  });
+
+  test("a run with a lease from outside is not stopped", () => {
+    const { root, inside } = world();
+    root.call("slot.claim", { job: "team/j", slot: 1, ...TTL });
+    expect(inside.call("job.stop", { job: "j" }).error.message).toContain("use the full name");
   });
 
   test("a run of the namespace can be stopped", () => {

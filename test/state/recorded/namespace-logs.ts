@@ -63,6 +63,16 @@ const TIES: Readonly<Record<string, readonly Command[]>> = {
   "a key on its own lease": [OWN_LEASE, { kind: "kv.put", key: "b", value: "", lease: "1" }],
   "a lock of the same lease": beside(acquire("a", "1")),
   "a directory": beside(txn({ op: "put", key: "a/d/", value: "", lease: "1", isDirectory: true })),
+  "a key on a run's lease": [
+    {
+      kind: "slot.claim",
+      job: "a/x",
+      slot: 1,
+      lease: { id: "1", ttlMs: 5_000 },
+      onAbandon: "close",
+    },
+    { kind: "kv.put", key: "b", value: "", lease: "1" },
+  ],
   "a partition set": beside(JOIN),
   "an item": beside(
     { kind: "queue.push", name: "b", items: [{ value: "" }] },

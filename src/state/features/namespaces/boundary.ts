@@ -13,6 +13,7 @@ import { recordOf } from "../../core/lock/grant-status.js";
 import type { Command, CommandOf, GrantRef, KeySpan } from "../../kernel/command/command.js";
 import type { Refusal } from "../../kernel/command/result.js";
 import type { ReadonlyState } from "../../machine/replicated-state.js";
+import { claimsToStop } from "../jobs/stop.js";
 import {
   hasPartOutside,
   holdsOutside,
@@ -80,7 +81,6 @@ function partsOf(command: Command): Target[] {
       return [{ lease: command.lease }];
     case "lock.acquire":
       return (command.names ?? [command.name]).map(lock => ({ lock }));
-    // Only before finalizing can the lease of a run hold another lock.
     case "job.stop":
       return [{ stop: command }];
     case "lock.configure":
@@ -125,6 +125,10 @@ function checkTarget(state: ReadonlyState, prefix: string, target: Target): Refu
   if ("lock" in target) return checkLock(state, prefix, target);
   if ("grant" in target) return checkGrant(state, prefix, target);
   if ("put" in target) return checkPut(state, prefix, target.put);
+  if ("stop" in target) {
+    const isTied = claimsToStop(state, target.stop).some(run => reachesOutside(state, prefix, run));
+    return isTied ? tied("job") : null;
+  }
   if ("lease" in target && holdsOutside(state, prefix, target.lease))
     return invalidBecause(
       "lease",
