@@ -6,7 +6,7 @@
 
   <groupId>holdfast</groupId>
   <artifactId>holdfast-parent</artifactId>
-  <version>0.13.0-dev</version>
+  <version>0.13.0</version>
   <packaging>pom</packaging>
 
   <name>Holdfast for Java</name>

@@ -25,7 +25,7 @@
     <dependency>
       <groupId>holdfast</groupId>
       <artifactId>holdfast-spring-boot</artifactId>
-      <version>0.13.0-dev</version>
+      <version>0.13.0</version>
     </dependency>
     <dependency>
       <groupId>net.javacrumbs.shedlock</groupId>
@@ -40,7 +40,7 @@
     <dependency>
       <groupId>holdfast</groupId>
       <artifactId>holdfast-junit</artifactId>
-      <version>0.13.0-dev</version>
+      <version>0.13.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

@@ -7,7 +7,7 @@
   <parent>
     <groupId>holdfast</groupId>
     <artifactId>holdfast-parent</artifactId>
-    <version>0.13.0-dev</version>
+    <version>0.13.0</version>
   </parent>
 
   <artifactId>test-example</artifactId>

@@ -332,7 +332,7 @@ export const SINCE = {
   /** A successor takes the place of a superseded item whose death would block its group. */
   successorOfBlocker: 12,
 
-  // Format 13 (not released)
+  // Format 13 (0.13.0)
 
   /** `blockOnDead` is on by default, and the first entry turns it on for all stored queues. */
   groupsWaitForDead: 13,
