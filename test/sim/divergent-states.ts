@@ -33,6 +33,10 @@ function fillRareTables(state: MachineState): void {
   state.outputs.droppedToken = 7;
   state.clusterId = "00c0ffee00c0ffee";
   state.longestTtlMs = 3_600_000;
+  const user = { id: state.access.nextId++, name: "ci", password: "", passwordId: 0, roleIds: [] };
+  state.access.putUser(user);
+  const token = { hash: "h".repeat(32), label: "", passwordId: 0, ttlMs: 2, endsMs: 2 };
+  state.access.putToken({ id: state.access.nextId++, user: user.id, ...token });
   const texts = { owner: "", command: "", text: "", note: "", isTruncated: false };
   const kept = [{ slot: 1, token: 8, state: "done" as const, endedWallMs: 1, ...texts }];
   state.outputs.set({ job: "job", kept, droppedDone: 0, droppedFailed: 0 });
