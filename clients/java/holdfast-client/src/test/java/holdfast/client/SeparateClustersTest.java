@@ -97,6 +97,11 @@ class SeparateClustersTest extends ClientFixture {
         .forEach(transport.nodes::moveTo);
   }
 
+  /** An inspection takes or opens a connection at an unknown time. */
+  private void preventInspections() {
+    transport.nodes.all().forEach(node -> node.inspectAtMs = Clock.NEVER);
+  }
+
   private void put() {
     transport.call("kv.put", KEY);
   }
@@ -133,6 +138,7 @@ class SeparateClustersTest extends ClientFixture {
   @Test
   void aLinkedEndpointIsNotAsked() {
     own.linkedUrls = List.of(own.endpoint, other.endpoint);
+    preventInspections();
     put();
     put();
     assertThat(other.requests).isEmpty();
@@ -184,8 +190,7 @@ class SeparateClustersTest extends ClientFixture {
   @ValueSource(booleans = {false, true})
   void aNodeThatWasReplacedWhileTheClientWasIdleIsAskedAgain(boolean readsFirst) {
     other.clusterId = "c1";
-    // A status would open a connection at an unknown time.
-    transport.nodes.all().forEach(node -> node.inspectAtMs = Clock.NEVER);
+    preventInspections();
     put();
     transport.nodes.all().forEach(node -> node.closeIdle(0));
     own.clusterId = "c3";
