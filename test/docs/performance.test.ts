@@ -28,9 +28,6 @@ function folderWith(files: Readonly<Record<string, unknown>>, folder?: string): 
   return root;
 }
 
-/** The results of 0.12.0 have no part `core`. */
-const PUBLISHED = PARTS.filter(({ name }) => name !== "core" || readResult(RESULTS, name) !== null);
-
 describe("the published figures", () => {
   test("match the result files, on the page and in the README", () => {
     const advice = "npm run bench -- docs regenerates it";
@@ -40,7 +37,7 @@ describe("the published figures", () => {
   });
 
   test("all come from one commit and one machine", () => {
-    const origins = PUBLISHED.map(({ name }) => {
+    const origins = PARTS.map(({ name }) => {
       const run = readResult(RESULTS, name);
       expect(run?.commit, name).toMatch(/^[0-9a-f]{8}$/);
       return { commit: run?.commit, ...run?.machine, load: null };
@@ -49,7 +46,7 @@ describe("the published figures", () => {
   });
 
   test("name the version of every other system", () => {
-    for (const { name, peers } of PUBLISHED)
+    for (const { name, peers } of PARTS)
       for (const peer of peers)
         expect(readResult(RESULTS, name)?.peers?.[peer], `${peer} in ${name}`).toMatch(/^\d/);
   });
