@@ -48,6 +48,8 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   #isCounted = true;
   #isCancelling = false;
   onCancel: (() => void) | null = null;
+  /** True as soon as the caller cancels, whereas `onCancel` waits for the gate. */
+  isCancelled = false;
   recipient: Recipient | undefined = undefined;
   laterMs = 0;
   /** Null unless the call is an expensive read. */
@@ -162,6 +164,7 @@ export class PendingCall<Name extends OperationName> implements Call, OutboxItem
   }
 
   cancel(): void {
+    this.isCancelled = true;
     // A cancellation that waits at the gate keeps the call in memory, even a rejected call.
     if (this.#isCancelling || (this.answered && this.onCancel === null)) return;
     this.#isCancelling = true;
