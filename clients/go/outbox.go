@@ -27,7 +27,11 @@ type outbox struct {
 // send queues k for the current connection, or for the next connection if there is none.
 func (c *Client) send(k *call) {
 	k.state = unsent
-	if c.link.conn == nil {
+	if k.abandoned && k.op == "lease.grant" {
+		// A lease that nobody knows holds nothing, and simply expires. Retries would pile up for
+		// as long as an outage lasts, and then overload the cluster.
+		c.finish(k, nil, k.err)
+	} else if c.link.conn == nil {
 		c.connect()
 	} else if !c.waitsForStream(k) && !c.checksEndpoints(k) && !c.checksEarlierLease(k) {
 		c.enqueue(k)

@@ -304,4 +304,11 @@ export const FAULTS: readonly Fault[] = [
     scenario: "a watch from a future revision keeps waiting, unless its cluster is recreated",
     step: { request: "unanswered" },
   },
+  {
+    name: "a lease request is retried without a caller",
+    find: /call\.settled and call\.policy is GRANT/,
+    replace: "False",
+    scenario: "a lease request is not retried after its caller has given up",
+    step: { untold: "lease.grant" },
+  },
 ];

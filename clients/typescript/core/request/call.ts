@@ -250,6 +250,15 @@ export class Call<Op extends OperationName = OperationName, Given = unknown> {
     return this.isWrite && (this.isOutcomeUnknown || this.state === "inFlight");
   }
 
+  /**
+   * Whether all callers of a lease request have given up. Such a request is never resent, because
+   * the retries would pile up for as long as an outage lasts, and then overload the cluster. A
+   * lease that nobody knows holds nothing, and simply expires.
+   */
+  get isUnwantedLease(): boolean {
+    return this.settled && this.policy === LEASE_GRANT;
+  }
+
   /** When to call `onStalled` because the response is late, or Infinity. */
   get stalledAtMs(): number {
     if (this.onStalled === null) return Number.POSITIVE_INFINITY;

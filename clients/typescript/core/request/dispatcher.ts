@@ -148,11 +148,12 @@ export class Dispatcher {
   giveUp(call: Call, error: unknown): void {
     if (call.settled || call.keptOutcome !== null) return;
     call.deadlineMs = call.dropAtMs;
-    const mayHaveArrived = call.isOutcomeUnknown || call.state === "inFlight";
     call.settleFailed(error);
+    const awaitsOutcome =
+      call.state === "inFlight" || (call.isOutcomeUnknown && !call.isUnwantedLease);
     if (call.keepsOutcome) call.keepOutcome();
     this.deadlines.add(call.deadlineMs, this.#platform.monotonicMs());
-    if (call.policy.untilAnswered !== true && (call.undo === null || !mayHaveArrived)) {
+    if (call.policy.untilAnswered !== true && (call.undo === null || !awaitsOutcome)) {
       this.drop(call);
       return;
     }
@@ -188,7 +189,7 @@ export class Dispatcher {
     this.startingStreams.disconnected();
     this.outage.clear();
     for (const call of this.calls.all()) {
-      if (call.policy.perConnection) {
+      if (call.policy.perConnection || call.isUnwantedLease) {
         this.fail(call, new UnavailableError({ code: "UNAVAILABLE", message: "disconnected" }));
         continue;
       }

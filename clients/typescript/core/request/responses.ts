@@ -160,6 +160,10 @@ export class Responses {
     }
     if (call === undefined) return;
     outbox.answered(call);
+    if (call.isUnwantedLease) {
+      this.#dispatcher.drop(call);
+      return;
+    }
     if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
     // A node checks permissions only after it has accepted the token.
     if (error.code === "PERMISSION_DENIED") this.#tokens.accepted();

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
-from .call import KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
+from .call import GRANT, KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
 from .earlier_leases import EarlierLeases
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, stored_denial, wait_over
 from .link import Link
@@ -327,6 +327,11 @@ class Requests:
             self._link.want()
 
     def _put(self, call: Call, is_alone: bool = False) -> None:
+        if call.settled and call.policy is GRANT:
+            # A lease that nobody knows holds nothing, and simply expires. Retries would pile up for
+            # as long as an outage lasts, and then overload the cluster.
+            self._remove(call)
+            return
         call.state = State.QUEUED
         if self.starting_streams.holds(call) or self._one_cluster.holds(call):
             return
