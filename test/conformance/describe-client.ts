@@ -62,7 +62,9 @@ export function describeClient(
 
     test.for(scenarios)("$name", async scenario => {
       const failure = await outcomes.get(scenario);
-      if (failure) throw new Error(`${failure.message}\n${driver?.said}`);
+      // All scenarios share the driver, whose whole output would push the failure out of CI's log.
+      const lastLines = failure && driver?.said.split("\n").slice(-8).join("\n");
+      if (failure) throw new Error(`${failure.message}\n${lastLines}`);
     });
   });
 }
