@@ -46,6 +46,8 @@ function admit<Name extends OperationName>(call: PendingCall<Name>, run: () => v
     const still = denialOfCall(call);
     if (still === null) run();
     else call.fail(still);
+    // A cancellation during the barrier has found no handler.
+    if (call.isCancelled) call.cancel();
   };
   if (call.core.log.leadership().leader === null && readsOwnState(call)) decide();
   else linearizable(call, decide);
