@@ -175,6 +175,14 @@ export class FakeLog implements ReplicatedLog {
     });
   }
 
+  /** Applies one more committed entry on a lagging node. */
+  applyNext(): void {
+    const entry = this.#cluster.committed[this.handed];
+    if (entry === undefined) return;
+    this.host.committed(logIndex(++this.handed), term(entry.term), entry.payload);
+    this.host.turnEnded();
+  }
+
   #handOver(): void {
     if (this.#isMidEntry) {
       if (!this.isolated && !this.lagging) this.#passBarriers();
@@ -351,7 +359,7 @@ export class FakeLog implements ReplicatedLog {
       name: `n${this.id}`,
       term: now,
       leader,
-      commitIndex: logIndex(this.handed),
+      commitIndex: logIndex(this.lagging ? this.#cluster.committed.length : this.handed),
       appliedIndex: logIndex(this.handed),
       lastIndex: logIndex(this.handed),
       lastTerm: now,

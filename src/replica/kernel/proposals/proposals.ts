@@ -11,7 +11,8 @@
  *   unknown. All submitted commands therefore belong to one term, and their order is preserved when
  *   the leader changes.
  * - A submitted command fails with `OUTCOME_UNKNOWN` if, by its deadline, it has been neither
- *   applied nor proven absent from the log.
+ *   applied nor proven absent from the log. The command first waits for the node's backlog
+ *   (backlog.ts).
  */
 
 import { assert } from "../../../base/assert.js";
@@ -34,6 +35,7 @@ import {
   shuttingDown,
   unavailable,
 } from "../results/failure.js";
+import { Backlog } from "./backlog.js";
 import { type BatchSource, type EntryBatcher, MAX_COMMAND_BYTES } from "./entry-batcher.js";
 import { ForwardingClient, type ForwardingOutcome } from "./forwarding-client.js";
 import { callerOf, Proposal, ProposalTable, type Proposer, STAGE } from "./proposal.js";
@@ -68,6 +70,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   readonly #awaitsFirstEntries: () => boolean;
   readonly #pace: ProposalsOptions["pace"];
   readonly #forwardingClient: ForwardingClient;
+  readonly #backlog: Backlog;
   readonly #table = new ProposalTable();
   /** All commands that are waiting to be submitted have this number or a higher number. */
   #nextToHand = 1;
@@ -95,6 +98,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
     this.#self = options.self;
     this.#awaitsFirstEntries = options.awaitsFirstEntries;
     this.#pace = options.pace;
+    this.#backlog = new Backlog(options.log, options.limits);
     this.#forwardingClient = new ForwardingClient(options, this);
   }
 
@@ -180,6 +184,7 @@ export class Proposals implements BatchSource, ForwardingOutcome {
    * known not to be in the log.
    */
   entryOf(term: number): void {
+    this.#backlog.advanced();
     if (this.#waiting > 0 && this.#awaitsFirstEntries()) this.#scheduler.schedule();
     if (this.#handed === 0 || term <= this.#term) return;
     this.#lastRefusal = null;
@@ -278,14 +283,17 @@ export class Proposals implements BatchSource, ForwardingOutcome {
   /** Runs once per tick. Fails overdue commands and retries rejected commands. */
   tick(nowMs: number): void {
     this.#forwardingClient.tick(nowMs, this.pending > 0);
+    this.#backlog.tick(nowMs);
     for (let n = this.#table.oldestNumber; n < this.#table.nextNumber; n++) {
       const proposal = this.#table.get(n);
       if (proposal === undefined || proposal.deadlineMs > nowMs) break;
       if (proposal.stage === STAGE.waiting) this.#failWaiting(proposal, this.#timeoutFailure());
       // A command that is bound to its term does not time out. It is settled by the log, or fails
       // when this node steps down.
-      else if (proposal.stage === STAGE.handed && proposal.onlyInTerm === null)
+      else if (proposal.stage === STAGE.handed && proposal.onlyInTerm === null) {
+        if (this.#backlog.mayContain(proposal.deadlineMs, nowMs)) break;
         this.#failUnknown(proposal, "the call timed out");
+      }
     }
     this.#table.trim();
     if (this.#waiting > 0) this.#scheduler.schedule();
