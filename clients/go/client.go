@@ -142,6 +142,12 @@ func (c *Client) call(ctx context.Context, k *call, result any) error {
 		return invalid("%s is a stream; use KV.Watch or Election.Observe", k.op)
 	case k.traits&blocking != 0:
 		k.policy, timeout = waiting, never
+		c.mu.Lock()
+		err := c.awaitAbandoned(ctx, k.op, timeout)
+		c.mu.Unlock()
+		if err != nil {
+			return err
+		}
 	}
 	if err := c.do(ctx, k, timeout); err != nil {
 		c.noteEndedLease(k, err)

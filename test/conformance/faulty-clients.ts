@@ -311,4 +311,11 @@ export const FAULTS: readonly Fault[] = [
     scenario: "a lease request is not retried after its caller has given up",
     step: { untold: "lease.grant" },
   },
+  {
+    name: "an abandoned request holds back no other request",
+    find: /self\._abandoned\.enter\(call\)/,
+    replace: "self._admit(call)",
+    scenario: "an abandoned lock request holds back the next one until its grant is released",
+    step: { untold: "lock.acquire" },
+  },
 ];

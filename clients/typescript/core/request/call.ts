@@ -98,7 +98,7 @@ export type Decode = (ok: Fields, call: Call) => unknown;
 /**
  * The state of a call.
  *
- * - `idle`: Not started.
+ * - `idle`: Not started, or waiting for an abandoned call.
  * - `heldBack`: Waiting until fewer requests are in flight.
  * - `queued`: Will be sent with the next frame.
  * - `inFlight`: Sent on the current connection.
@@ -182,6 +182,8 @@ export class Call<Op extends OperationName = OperationName, Given = unknown> {
   dropAtMs = Number.POSITIVE_INFINITY;
   /** Undoes a result that arrived after the caller gave up, for example by releasing the lock. */
   undo: ((ok: Fields) => void) | null = null;
+  /** True for a request that another call's `undo` has started. */
+  isUndo = false;
   /**
    * Handles a failure. Returns true if the handler takes responsibility for settling the caller's
    * promise.

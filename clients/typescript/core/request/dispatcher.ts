@@ -7,6 +7,7 @@ import { DeadlineTimer } from "../base/deadline-timer.js";
 import type { Link } from "../connection/link.js";
 import { type HoldfastError, UnavailableError } from "../errors.js";
 import type { Platform } from "../platform.js";
+import { AbandonedCalls } from "./abandoned-calls.js";
 import { Call, HEALTH_CHECK, QUEUED } from "./call.js";
 import { outcomeUnknown, tooManyWaits } from "./failures.js";
 import { MAX_WAITS_IN_FLIGHT, OpenCalls } from "./open-calls.js";
@@ -16,7 +17,8 @@ import { StartingStreams } from "./starting-streams.js";
 import { StreamSinks } from "./stream-sinks.js";
 
 export class Dispatcher {
-  readonly calls = new OpenCalls();
+  readonly calls: OpenCalls;
+  readonly abandoned: AbandonedCalls;
   readonly sinks = new StreamSinks();
   readonly startingStreams: StartingStreams;
   readonly outbox: Outbox;
@@ -31,6 +33,8 @@ export class Dispatcher {
   constructor(platform: Platform, link: Link, onTimer: (nowMs: number) => number) {
     this.#platform = platform;
     this.link = link;
+    this.abandoned = new AbandonedCalls(platform, call => this.#admit(call));
+    this.calls = new OpenCalls(this.abandoned.heldBack);
     this.deadlines = new DeadlineTimer(platform, onTimer);
     this.startingStreams = new StartingStreams(platform, this.deadlines, call =>
       this.outage.isTestedBy(call) ? this.#transmit(call) : this.enqueue(call),
@@ -50,8 +54,13 @@ export class Dispatcher {
     return this.calls.size + this.sinks.size > 0;
   }
 
-  /** Sends `call` as soon as the limit of requests in flight allows it. */
+  /** Sends `call` as soon as the abandoned calls and the limit of requests in flight allow it. */
   admit(call: Call): void {
+    this.abandoned.enter(call);
+    if (call.state === "idle") this.link.connectIfIdle();
+  }
+
+  #admit(call: Call): void {
     if (this.calls.admit(call)) {
       this.enqueue(call);
       return;
@@ -108,6 +117,7 @@ export class Dispatcher {
   drop(call: Call): void {
     this.outbox.settled(call);
     this.startingStreams.forget(call);
+    this.abandoned.forget(call);
     this.calls.remove(call);
     call.state = "done";
     const { onDone } = call;
@@ -158,6 +168,7 @@ export class Dispatcher {
       return;
     }
     if (call.undo === null) return;
+    this.abandoned.add(call);
     // The final outcome still arrives: if the lock was granted meanwhile, `undo` releases it.
     if (call.state === "inFlight") this.outbox.cancel(call.id);
   }
@@ -194,7 +205,7 @@ export class Dispatcher {
         continue;
       }
       if (!isMove) call.onStalled?.();
-      if (call.state === "heldBack" || call.state === "done") continue;
+      if (call.state === "idle" || call.state === "heldBack" || call.state === "done") continue;
       if (call.state === "inFlight") call.isOutcomeUnknown = true;
       call.state = "queued";
       if (call.isOutcomeUnknown && call.isAtMostOnce)

@@ -44,6 +44,12 @@ export class OpenCalls {
   #reserve: WaitReserve | null = null;
   #nextId = 1;
   holdings: Holdings = { holdsAnything: () => false, heldGrants: () => [] };
+  readonly #behindAbandoned: Iterable<Call>;
+
+  /** `behindAbandoned` contains the calls that `AbandonedCalls` holds back. */
+  constructor(behindAbandoned: Iterable<Call>) {
+    this.#behindAbandoned = behindAbandoned;
+  }
 
   /** Exists only near the limit on waits, so that other programs do not pay for its index. */
   get reserve(): WaitReserve | null {
@@ -79,7 +85,7 @@ export class OpenCalls {
    * iteration.
    */
   all(): readonly Call[] {
-    return [...this.#numbered, ...this.#calls, ...this.#waits];
+    return [...this.#numbered, ...this.#calls, ...this.#waits, ...this.#behindAbandoned];
   }
 
   /**

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Collection
 
 from .call import GENERIC_WAIT, QUEUED, Call, State
 
@@ -18,7 +19,9 @@ MAX_TOGETHER = MAX_WAITS + MAX_IN_FLIGHT
 
 
 class OpenCalls:
-    def __init__(self) -> None:
+    def __init__(self, behind_abandoned: Collection[Call]) -> None:
+        #: The calls that `AbandonedCalls` holds back.
+        self._behind_abandoned = behind_abandoned
         self._numbered: dict[int, Call] = {}
         self._held_back: deque[Call] = deque()
         self._counted = 0
@@ -46,10 +49,10 @@ class OpenCalls:
         return sorted(self._numbered.values(), key=lambda call: call.id)
 
     def all(self) -> list[Call]:
-        return [*self.numbered(), *self._held_back]
+        return [*self.numbered(), *self._held_back, *self._behind_abandoned]
 
     def has_room_for_wait(self) -> bool:
-        return self._waits + self._held_back_waits < MAX_WAITS
+        return self._waits + self._held_back_waits + len(self._behind_abandoned) < MAX_WAITS
 
     def _must_hold_back(self, call: Call) -> bool:
         if call.policy.is_limited:

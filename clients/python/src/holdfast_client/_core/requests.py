@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import Callable
 
 from ..errors import TRANSIENT, HoldfastError, Unavailable, error_from
+from .abandoned_calls import AbandonedCalls
 from .call import GRANT, KEEPALIVE, QUEUED, RELEASE, STREAM, Call, State
 from .earlier_leases import EarlierLeases
 from .failures import out_of_time, outcome_unknown, rejected_in_doubt, stored_denial, wait_over
@@ -80,7 +81,8 @@ class Requests:
         self._link = link
         #: Called with True when the node can serve requests, and with False when it cannot.
         self._on_service = on_service
-        self._calls = OpenCalls()
+        self._abandoned = AbandonedCalls(platform, self._admit)
+        self._calls = OpenCalls(self._abandoned.held_back)
         #: The optional features that the whole cluster supports, according to the connected node.
         self._features: Sequence[str] = ()
         self._outbox = Outbox(platform, link, lambda: self._calls.lowest, self.fail)
@@ -162,6 +164,11 @@ class Requests:
         call.limit = min(call.limit, timeout_ms)
         call.deadline = self._platform.now() + timeout_ms
         self._deadlines.add(call.deadline)
+        self._abandoned.enter(call)
+        if call.state is State.IDLE:
+            self._link.want()
+
+    def _admit(self, call: Call) -> None:
         if self._calls.admit(call):
             self._enqueue(call)
         else:
@@ -178,7 +185,9 @@ class Requests:
         self._deadlines.add(call.deadline)
         if not call.policy.until_answered and (call.undo is None or not may_stand):
             self._remove(call)
-        elif call.undo is not None and call.state is State.IN_FLIGHT:
+            return
+        self._abandoned.add(call)
+        if call.undo is not None and call.state is State.IN_FLIGHT:
             # Anything granted in the meantime is released when the outcome arrives.
             self._outbox.cancel(call.id)
 
@@ -268,7 +277,7 @@ class Requests:
         for call in self._calls.all():
             if call.policy.per_connection:
                 self.fail(call, Unavailable("disconnected", code="UNAVAILABLE", retryable=True))
-            elif call.state is not State.HELD_BACK:
+            elif call.state not in (State.IDLE, State.HELD_BACK):
                 call.doubt = call.doubt or call.state is State.IN_FLIGHT
                 call.state = State.QUEUED
                 if call.doubt and call.goes_once:
@@ -442,6 +451,8 @@ class Requests:
             call.is_rejected_alone = True
         elif call.is_write:
             self._hold_back_writes(call, error.code)
+        if call.is_rejected_alone or error.code == "NOT_AUTHENTICATED":
+            self._abandoned.forget(call)  # Such a rejection can last long, and is no overload.
         self._deadlines.add(call.retry_at)
         if call.on_retry is not None:
             call.on_retry(error)
@@ -481,6 +492,7 @@ class Requests:
             return
         self._outbox.settled(call)
         self.starting_streams.forget(call)
+        self._abandoned.forget(call)
         self._calls.remove(call)
         call.state = State.DONE
         if call is self._ahead:

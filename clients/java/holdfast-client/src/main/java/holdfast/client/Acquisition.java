@@ -1,6 +1,7 @@
 package holdfast.client;
 
 import static java.lang.System.Logger.Level.WARNING;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.concurrent.CountDownLatch;
 
@@ -15,6 +16,9 @@ final class Acquisition {
 
   /** Opens when the caller has the grant, or the request is being withdrawn. */
   final CountDownLatch done = new CountDownLatch(1);
+
+  /** Opens when no withdrawal holds the request back, or the acquisition is cancelled. */
+  private final CountDownLatch admitted = new CountDownLatch(1);
 
   private final Core core;
   private final String operation;
@@ -56,8 +60,10 @@ final class Acquisition {
       if (isLock() && waitUntilMs == Clock.NEVER) {
         core.threadHolds.checkUnlimitedWait(lock);
       }
-      while (true) {
-        HoldState hold = request();
+      long untilMs = deadlineMs();
+      awaitAdmission(untilMs);
+      for (; ; untilMs = deadlineMs()) {
+        HoldState hold = request(untilMs);
         if (hold != null) {
           return hold;
         }
@@ -65,6 +71,23 @@ final class Acquisition {
     } finally {
       core.unregister(this);
       done.countDown();
+    }
+  }
+
+  /** If a node freezes during the last poll, another node must have time to respond. */
+  private long deadlineMs() {
+    return Math.max(waitUntilMs + 2 * Call.PATIENCE_MS, Clock.now() + core.settings.timeoutMs());
+  }
+
+  private void awaitAdmission(long untilMs) throws InterruptedException {
+    core.withdrawals.enter(admitted);
+    try {
+      if (!blocking(() -> admitted.await(untilMs - Clock.now(), MILLISECONDS))) {
+        String message = ": no node has answered an earlier request in time; try again later";
+        throw HoldfastException.local("UNAVAILABLE", operation + message).asTemporary();
+      }
+    } finally {
+      core.withdrawals.leave(admitted);
     }
   }
 
@@ -95,6 +118,7 @@ final class Acquisition {
 
   synchronized void cancel() {
     isCancelled = true;
+    admitted.countDown();
     if (current != null) {
       current.cancel();
     }
@@ -108,14 +132,11 @@ final class Acquisition {
   }
 
   /** Returns null if the request's lease has expired, so that another request is needed. */
-  private HoldState request() throws InterruptedException {
+  private HoldState request(long untilMs) throws InterruptedException {
     long sentAtMs = Clock.now();
     long waitMs = waitUntilMs == Clock.NEVER ? -1 : Math.max(0, waitUntilMs - sentAtMs);
     long pollMs = Math.min(ttlMs / 4, MAX_POLL_MS);
     Fields request = params.with("waitMs", waitMs);
-    // If a node freezes during the last poll, another node must have time to respond.
-    long untilMs =
-        Math.max(waitUntilMs + 2 * Call.PATIENCE_MS, sentAtMs + core.settings.timeoutMs());
     // A request that has not reached another node within its TTL loses its place.
     var call = new Call(core.transport, operation, Math.min(Call.PATIENCE_MS, ttlMs / 4));
     leaseId = null;
@@ -218,26 +239,34 @@ final class Acquisition {
     }
     isWithdrawing = true;
     String known = leaseId;
-    CountDownLatch withdrawn =
-        core.cleanUp(
-            () -> {
-              long untilMs = Clock.now() + ttlMs;
-              try (call) {
-                call.resume();
-                Fields poll =
-                    request.number("waitMs") == 0 ? request : request.with("pollMs", MIN_POLL_MS);
-                String lease =
-                    known != null
-                        ? known
-                        : Threads.uninterruptibly(() -> call.send(poll, 0, untilMs)).text("lease");
-                revoke(lease, untilMs);
-              } catch (HoldfastException e) {
-                // The request has ended, or will end with its lease.
-                isWithdrawing = !(e instanceof LockHeldException || hasExpired(e));
-              }
-            });
+    CountDownLatch withdrawn;
+    core.withdrawals.begin();
+    try {
+      withdrawn = core.cleanUp(() -> revokeRequest(call, request, known));
+    } catch (OutOfMemoryError noThread) {
+      core.withdrawals.end();
+      throw noThread;
+    }
     if (waits) {
       awaitBriefly(withdrawn);
+    }
+  }
+
+  private void revokeRequest(Call call, Fields request, String knownLease) {
+    long untilMs = Clock.now() + ttlMs;
+    try (call) {
+      call.resume();
+      Fields poll = request.number("waitMs") == 0 ? request : request.with("pollMs", MIN_POLL_MS);
+      String lease =
+          knownLease != null
+              ? knownLease
+              : Threads.uninterruptibly(() -> call.send(poll, 0, untilMs)).text("lease");
+      revoke(lease, untilMs);
+    } catch (HoldfastException e) {
+      // The request has ended, or will end with its lease.
+      isWithdrawing = !(e instanceof LockHeldException || hasExpired(e));
+    } finally {
+      core.withdrawals.end();
     }
   }
 

@@ -24,6 +24,7 @@ final class Core {
   final Transport transport;
   final Renewer renewer;
   final ThreadHolds threadHolds = new ThreadHolds();
+  final Withdrawals withdrawals = new Withdrawals();
   final Set<Watch<?>> watches = ConcurrentHashMap.newKeySet();
 
   /** Until this time, starting a job's worker assumes that the cluster is unavailable. */

@@ -1,0 +1,118 @@
+- name: an abandoned lock request holds back the next one until its grant is released
+  why: each attempt of a program would otherwise add a request, and their retries would keep the cluster overloaded
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire, lock.release]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { call: next, do: acquire, lock: b }
+    - { untold: lock.acquire }
+    - { call: write, do: put, key: a, value: "1" }
+    - { result: write }
+    - { cut: true }
+    - { request: resent, op: lock.acquire, again: first }
+    - { untold: lock.acquire }
+    - { answer: resent }
+    - { request: release, op: lock.release }
+    - { untold: lock.acquire }
+    - { answer: release }
+    - { request: second, op: lock.acquire, params: { name: b } }
+    - { answer: second }
+    - { result: next }
+
+- name: an abandoned claim holds back the next one until its items are returned
+  why: workers retry like other callers
+  client: { ttlMs: 300000 }
+  hold: [queue.claim, queue.nack]
+  steps:
+    - { call: claim, do: claim, queue: q }
+    - { request: first, op: queue.claim }
+    - { call: cancel, do: cancel, of: claim }
+    - { result: claim, error: CANCELLED }
+    - { call: next, do: claim, queue: q }
+    - { untold: queue.claim }
+    - { answer: first, items: [{ token: 7 }] }
+    - { request: back, op: queue.nack }
+    - { untold: queue.claim }
+    - { answer: back }
+    - { request: second, op: queue.claim, anew: first }
+
+- name: an abandoned request holds back only one other request
+  why: a client that often cancels requests must not starve its other callers
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { call: one, do: acquire, lock: b }
+    - { call: other, do: acquire, lock: c }
+    - { request: second, op: lock.acquire }
+    - { untold: lock.acquire }
+    - { answer: first, error: CANCELLED }
+    - { request: third, op: lock.acquire, anew: second }
+
+- name: a request behind an abandoned request can time out or be cancelled, and is then never sent
+  why: it has had no effect, so the cluster need not hear of it
+  client: { ttlMs: 300000, timeoutMs: 3000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { call: late, do: acquire, lock: b, waitMs: 0 }
+    - { result: late, error: UNAVAILABLE }
+    - { call: unwanted, do: acquire, lock: b }
+    - { untold: lock.acquire }
+    - { call: cancelAgain, do: cancel, of: unwanted }
+    - { result: unwanted, error: CANCELLED }
+    - { answer: first, error: CANCELLED }
+    - { untold: lock.acquire }
+
+- name: closing a client fails a request behind an abandoned request
+  why: its caller would otherwise wait forever
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { call: next, do: acquire, lock: b }
+    - { untold: lock.acquire }
+    - { call: close, do: close }
+    - { result: next, error: UNAVAILABLE, mentions: closed }
+    - { untold: lock.acquire }
+
+- name: an abandoned request that waits for a quiet time holds back no other request
+  why: the quiet time can last a day, and queues keep working meanwhile
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire, queue.claim]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { call: claim, do: claim, queue: q }
+    - { untold: queue.claim }
+    - { answer: first, error: UNAVAILABLE, details: { name: a, quietForMs: 60000 } }
+    - { request: claiming, op: queue.claim }
+
+- name: the release of an abandoned grant holds back no request after its token is rejected
+  why: the next caller must learn of the rejection, instead of waiting for the release
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire, lock.release]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { answer: first }
+    - { request: release, op: lock.release }
+    - { call: next, do: acquire, lock: b }
+    - { answer: release, error: NOT_AUTHENTICATED }
+    - { request: second, op: lock.acquire, params: { name: b } }

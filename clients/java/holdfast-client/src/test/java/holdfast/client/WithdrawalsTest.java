@@ -1,0 +1,67 @@
+package holdfast.client;
+
+import static java.time.Duration.ofMinutes;
+import static java.time.Duration.ofSeconds;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+
+import holdfast.testing.TcpProxy;
+import java.util.Arrays;
+import org.junit.jupiter.api.Test;
+
+class WithdrawalsTest extends ClientFixture {
+  private final TcpProxy proxy = proxy();
+
+  /** Abandons a request whose withdrawal lasts until the proxy allows revocations. */
+  private Holdfast withWithdrawal(HoldfastBuilder builder) throws Exception {
+    Holdfast hf = connect(builder.endpoints(proxy.endpoint()));
+    client().lock(name).acquire();
+    proxy.reject("lease.revoke", "UNAVAILABLE");
+    Task<Held> abandoned = queued(hf.lock(name).ttl(ofMinutes(10))::acquire);
+    abandoned.thread.interrupt();
+    assertThat(abandoned.failure()).isInstanceOf(InterruptedException.class);
+    return hf;
+  }
+
+  private Task<Held> heldBack(Holdfast hf, String lock) {
+    Task<Held> task = inBackground(hf.lock(lock)::acquire);
+    eventually().until(() -> task.thread.getStackTrace(), WithdrawalsTest::waitsForAdmission);
+    return task;
+  }
+
+  private static boolean waitsForAdmission(StackTraceElement[] stack) {
+    return stack.length > 0
+        && stack[0].getMethodName().equals("park")
+        && Arrays.toString(stack).contains("awaitAdmission");
+  }
+
+  @Test
+  void aWithdrawalHoldsBackOneRequest() throws Exception {
+    Holdfast hf = withWithdrawal(builder());
+    Task<Held> first = heldBack(hf, name + "-first");
+    Task<Held> second = heldBack(hf, name + "-second");
+    assertThat(first.get().isHeld()).isTrue();
+    assertThat(proxy.requests()).noneMatch(request -> request.contains(name + "-second"));
+    proxy.allow("lease.revoke");
+    assertThat(second.get().isHeld()).isTrue();
+  }
+
+  @Test
+  void aRequestThatTimesOutIsNeverSent() throws Exception {
+    Holdfast hf = withWithdrawal(builder().timeout(ofSeconds(5)));
+    for (int attempt = 0; attempt < 2; attempt++) {
+      var failure = assertThrows(HoldfastException.class, hf.lock(name + "-late")::tryAcquire);
+      assertThat(failure.code()).isEqualTo("UNAVAILABLE");
+    }
+    assertThat(proxy.requests()).noneMatch(request -> request.contains(name + "-late"));
+    proxy.allow("lease.revoke");
+  }
+
+  @Test
+  void closingFailsARequestThatIsHeldBack() throws Exception {
+    Holdfast hf = withWithdrawal(builder());
+    Task<Held> waiting = heldBack(hf, name + "-next");
+    hf.close();
+    assertThat(waiting.failure()).hasMessageContaining("closed");
+  }
+}
