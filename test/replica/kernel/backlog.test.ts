@@ -1,6 +1,5 @@
 /** A command does not time out while its node works through entries that may contain it. */
-import { expect, test } from "vitest";
-import { RPC } from "../../../src/replica/kernel/rpc/wire.js";
+import { expect, test, vi } from "vitest";
 import { Cluster } from "../cluster.js";
 
 const ENTRY_MS = 100;
@@ -63,13 +62,18 @@ test("a write times out when its node stops applying the backlog", () => {
 
 test("a write that never reaches the log times out although the node stays behind", () => {
   const { s, put, work, fill } = withSlowNode(2);
-  const lost: number[] = [RPC.propose, RPC.openStream];
-  s.logs.askFate = (_from, _to, [, code]) => (lost.includes(code!) ? "lose" : "deliver");
+  vi.spyOn(s.log(2), "request").mockImplementation(() => {});
   fill(20);
-  const writes = [put(2), put(2), put(2)];
-  work(6_500, () => fill(1));
-  expect(writes.map(write => write.outcome)).toEqual([null, null, null]);
-  work(1_000, () => fill(1));
+  s.loop.advance(20);
+  const writes = [];
+  // The first write waits for one backlog, and all writes that are overdue by then for another.
+  for (let n = 0; n < 5; n++) {
+    writes.push(put(2));
+    work(ENTRY_MS, () => fill(1));
+  }
+  work(6_000, () => fill(1));
+  expect(writes.filter(write => write.outcome !== null)).toEqual([]);
+  work(3_500, () => fill(1));
   for (const { outcome } of writes)
     expect(outcome).toMatchObject({ failure: { code: "OUTCOME_UNKNOWN" } });
 });

@@ -12,10 +12,13 @@ test("a wait can be cancelled while its node catches up with a new permission", 
   const [admin, waiter] = [s.known(root!), s.known(ana!, 3)];
   const lock = { name: "a", ttlMs: 600_000, waitMs: -1 };
   s.result(admin.call("lock.acquire", lock));
+  admin.call("lock.acquire", lock);
+  const { key } = s.result(admin.call("lock.inspect", { name: "a" })).waiters[0]!;
+  expect(s.code(waiter.call("lock.wait", { key }))).toBe("PERMISSION_DENIED");
 
   s.log(3).lagging = true;
-  s.result(admin.call("role.grant", { role: "r", verbs: ["lock"], prefix: "a" }));
-  const wait = waiter.call("lock.acquire", lock);
+  s.result(admin.call("role.grant", { role: "r", verbs: ["lock", "break"], prefix: "a" }));
+  const wait = waiter.call("lock.wait", { key });
   wait.call.cancel();
   s.loop.advance(100);
   s.log(3).lagging = false;
