@@ -142,6 +142,8 @@ func (c *Client) call(ctx context.Context, k *call, result any) error {
 		return invalid("%s is a stream; use KV.Watch or Election.Observe", k.op)
 	case k.traits&blocking != 0:
 		k.policy, timeout = waiting, never
+	}
+	if k.is(waiting) && k.op != "lock.break" {
 		c.mu.Lock()
 		err := c.awaitAbandoned(ctx, k.op, timeout)
 		c.mu.Unlock()

@@ -99,7 +99,9 @@
     - { result: lock, error: CANCELLED }
     - { call: claim, do: claim, queue: q }
     - { untold: queue.claim }
-    - { answer: first, error: UNAVAILABLE, details: { name: a, quietForMs: 60000 } }
+    - { answer: first, error: OUTCOME_UNKNOWN }
+    - { request: resent, op: lock.acquire, again: first }
+    - { answer: resent, error: UNAVAILABLE, details: { name: a, quietForMs: 60000 } }
     - { request: claiming, op: queue.claim }
 
 - name: the release of an abandoned grant holds back no request after its token is rejected
@@ -116,3 +118,59 @@
     - { call: next, do: acquire, lock: b }
     - { answer: release, error: NOT_AUTHENTICATED }
     - { request: second, op: lock.acquire, params: { name: b } }
+
+- name: an abandoned request is retried only if an attempt may have taken effect
+  why: any other retry would only add to an overload
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { answer: first, error: OVERLOADED }
+    - { untold: lock.acquire }
+    - { call: next, do: acquire, lock: b }
+    - { request: second, op: lock.acquire, params: { name: b } }
+    - { call: cancelNext, do: cancel, of: next }
+    - { result: next, error: CANCELLED }
+    - { answer: second, error: OUTCOME_UNKNOWN }
+    - { request: resent, op: lock.acquire, again: second }
+    - { answer: resent, error: OVERLOADED }
+    - { request: resentAgain, op: lock.acquire, again: second }
+
+- name: a cancelled request frees its place behind the abandoned requests
+  why: the next attempt of its caller would otherwise push an earlier request out
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: a, do: acquire, lock: a }
+    - { request: ofA, op: lock.acquire }
+    - { call: b, do: acquire, lock: b }
+    - { request: ofB, op: lock.acquire }
+    - { call: cancelA, do: cancel, of: a }
+    - { call: cancelB, do: cancel, of: b }
+    - { result: a, error: CANCELLED }
+    - { result: b, error: CANCELLED }
+    - { call: patient, do: acquire, lock: c }
+    - { untold: lock.acquire }
+    - { call: unwanted, do: acquire, lock: d }
+    - { untold: lock.acquire }
+    - { call: cancel, do: cancel, of: unwanted }
+    - { result: unwanted, error: CANCELLED }
+    - { call: again, do: acquire, lock: d }
+    - { untold: lock.acquire }
+
+- name: an abandoned lease request holds back no other request
+  why: it is not retried, so it cannot pile up
+  client: { ttlMs: 300000, timeoutMs: 2000 }
+  hold: [lease.grant]
+  steps:
+    - { call: lock, do: acquire, lock: a, waitMs: 0 }
+    - { request: first, op: lease.grant }
+    - { result: lock, error: UNAVAILABLE }
+    - { cancelled: first }
+    - { call: next, do: acquire, lock: a, waitMs: 60000 }
+    - { request: second, op: lease.grant, anew: first }
+    - { answer: second }
+    - { result: next }

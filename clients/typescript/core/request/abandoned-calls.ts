@@ -22,7 +22,8 @@ export class AbandonedCalls {
 
   /** Called when the caller has given up, but the request continues. */
   add(call: Call): void {
-    if (takesHold(call)) this.#abandoned.add(call);
+    // Handling a final error can abort the call's own signal, and nothing would forget that call.
+    if (takesHold(call) && call.state !== "done") this.#abandoned.add(call);
   }
 
   /** Admits a new call now or later. */

@@ -160,11 +160,12 @@ export class Responses {
     }
     if (call === undefined) return;
     outbox.answered(call);
-    if (call.isUnwantedLease) {
+    if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
+    const hasNothingToUndo = call.settled && call.undo !== null && !call.isOutcomeUnknown;
+    if (call.isUnwantedLease || (hasNothingToUndo && isTransient(error.code))) {
       this.#dispatcher.drop(call);
       return;
     }
-    if (error.code === "OUTCOME_UNKNOWN" && call.isWrite) call.isOutcomeUnknown = true;
     // A node checks permissions only after it has accepted the token.
     if (error.code === "PERMISSION_DENIED") this.#tokens.accepted();
     const reaction = reactionTo(call, error.code, link.hasNewTokens && !call.isAuthFailureFinal);

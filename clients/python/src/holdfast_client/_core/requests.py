@@ -376,7 +376,9 @@ class Requests:
         code = error.code
         if code == "OUTCOME_UNKNOWN" and call.is_write:
             call.doubt = True
-        if code in TRANSIENT or (
+        if code in TRANSIENT and call.settled and call.undo is not None and not call.doubt:
+            self._remove(call)  # There is nothing to cancel or undo.
+        elif code in TRANSIENT or (
             code == "OUTCOME_UNKNOWN" and call.is_write and not call.goes_once
         ):
             self._park(call, error)

@@ -1,0 +1,27 @@
+import { expect, test } from "vitest";
+import { Cluster } from "./cluster.js";
+
+test.each(["lock.acquire", "queue.claim"] as const)(
+  "a resent %s that is aborted by its own final error holds back no later request",
+  async op => {
+    const c = new Cluster();
+    const hf = c.connect();
+    const { signal } = await c.outcome(hf.lock("outer").acquire());
+    const grant = c.scripts["lock.acquire"]!;
+    c.scripts["lock.acquire"] = () => {};
+    const inner =
+      op === "lock.acquire"
+        ? hf.lock("inner").acquire({ signal })
+        : hf.queue("q").claim({ signal });
+    inner.catch(() => {});
+    await c.advance(100);
+    c.node.connection.cut();
+    await c.advance(1000);
+    c.node.last(op).fail("LEASE_ENDED", { reason: "revoked" });
+    await c.advance(100);
+    expect(signal.aborted).toBe(true);
+    c.scripts["lock.acquire"] = grant;
+    const next = hf.lock("free").acquire({ waitMs: 0 });
+    expect(await c.outcome(next)).toMatchObject({ name: "free" });
+  },
+);
