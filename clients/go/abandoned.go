@@ -6,57 +6,83 @@ import (
 	"time"
 )
 
-// An abandoned lock request or claim continues until it is answered and its grant is released. For
-// that time it holds back one new request, as if its caller were still waiting. A program that
-// retries after each timeout would otherwise add ever more requests, and keep a cluster overloaded.
+// An abandoned lock request or claim continues until it is answered and its grant is released. On a
+// slow cluster, it holds back one new request for that time. A program that retries after each
+// timeout would otherwise add ever more requests, and keep the cluster overloaded.
 
-type abandonedCalls struct {
-	count    int
-	heldBack list.List // of chan struct{}, oldest first
+// slowCleanup is far more than a healthy cluster needs for a cleanup.
+const slowCleanup = time.Second
+
+// A cleanup consists of an abandoned request and the releases of its late grant.
+type cleanup struct {
+	since    instant
+	open     int
+	entry    *list.Element // in unfollowed
+	follower chan struct{} // nil unless a new request waits
 }
 
-// add is called for a request whose caller has given up, and for the release of its late grant.
-func (a *abandonedCalls) add(k *call) {
-	if k.state != finished {
-		k.holdsBack = true
-		a.count++
+type cleanups struct {
+	unfollowed list.List // of *cleanup
+	// isSlow is true from a slow cleanup until a quick one. If only overdue cleanups counted, a
+	// fleet would settle at a latency just above its callers' timeouts.
+	isSlow bool
+}
+
+// include adds k to the cleanup, which may be nil.
+func (u *cleanup) include(k *call) {
+	if u != nil && k.state != finished {
+		k.cleanup = u
+		u.open++
 	}
 }
 
-func (a *abandonedCalls) forget(k *call) {
-	if k.holdsBack {
-		k.holdsBack = false
-		a.count--
-		a.admitSurplus()
+func (c *Client) beginCleanup(k *call) {
+	u := &cleanup{since: c.clock.now()}
+	u.entry = c.calls.cleanups.unfollowed.PushBack(u)
+	u.include(k)
+}
+
+func (c *Client) leaveCleanup(k *call) {
+	u, all := k.cleanup, &c.calls.cleanups
+	if k.cleanup = nil; u == nil {
+		return
+	}
+	if u.open--; u.open > 0 {
+		return
+	}
+	all.isSlow = c.clock.now()-u.since >= slowCleanup
+	if u.follower != nil {
+		close(u.follower)
+	} else {
+		all.unfollowed.Remove(u.entry)
 	}
 }
 
-func (a *abandonedCalls) admitSurplus() {
-	for a.heldBack.Len() > a.count {
-		close(a.heldBack.Remove(a.heldBack.Front()).(chan struct{}))
-	}
-}
-
-// awaitAbandoned waits until a new request may be sent. The caller must hold c.mu, which is
-// unlocked during the wait.
-func (c *Client) awaitAbandoned(ctx context.Context, op string, timeout time.Duration) *Error {
-	a := &c.calls.abandoned
-	if a.count == 0 {
+// awaitCleanup waits until a new request may be sent. The caller must hold c.mu, which is unlocked
+// during the wait.
+func (c *Client) awaitCleanup(ctx context.Context, op string, timeout time.Duration) *Error {
+	all := &c.calls.cleanups
+	first := all.unfollowed.Front()
+	if first == nil {
 		return nil
 	}
-	admitted := make(chan struct{})
-	defer a.heldBack.Remove(a.heldBack.PushBack(admitted))
-	a.admitSurplus()
+	u := first.Value.(*cleanup)
+	if all.isSlow = all.isSlow || c.clock.now()-u.since >= slowCleanup; !all.isSlow {
+		return nil
+	}
+	all.unfollowed.Remove(first)
+	u.follower = make(chan struct{})
 	c.mu.Unlock()
-	isAdmitted := false
 	select {
-	case <-admitted:
-		isAdmitted = true
+	case <-u.follower:
 	case <-ctx.Done():
 	case <-c.closing.Done():
 	case <-time.After(timeout):
 	}
 	c.mu.Lock()
+	if u.open > 0 {
+		u.follower, u.entry = nil, all.unfollowed.PushBack(u)
+	}
 	switch {
 	case c.closing.Err() != nil:
 		return closedError(op)
@@ -66,7 +92,7 @@ func (c *Client) awaitAbandoned(ctx context.Context, op string, timeout time.Dur
 		err := unavailable(op, c.outage())
 		err.cause = contextError(ctx, op).cause
 		return err
-	case !isAdmitted:
+	case u.open > 0:
 		return unavailable(op, c.outage())
 	}
 	return nil

@@ -72,13 +72,14 @@ type call struct {
 	// isHeld is true while the call waits for one of them; see stream_start.go.
 	streamsBefore int64
 	isHeld        bool
+	// cleanup is set for an abandoned request, and for the release of its late grant.
+	cleanup *cleanup
 
 	id         int64 // stays the same in retries, so that the cluster recognizes them
 	state      callState
 	doubt      bool // an earlier attempt may have taken effect
 	renumbered bool // that attempt had another id, so the cluster cannot recognize it
 	abandoned  bool // the caller has received an error, but the request continues
-	holdsBack  bool // the call holds back a new request; see abandoned.go
 	alone      bool // a ready node rejects the call, so other writes do not wait for it
 	// denialIsFinal is true if a new token cannot help, because the call was rejected while the
 	// token was valid.
@@ -142,7 +143,7 @@ type callTable struct {
 	waiting     int
 	revocations int
 	starting    startingStreams
-	abandoned   abandonedCalls
+	cleanups    cleanups
 
 	// stalled is true while the cluster accepts no writes. Only probe, the oldest write, is then
 	// retried. Otherwise the cluster could reject it, recover, and apply a later write first.
@@ -303,7 +304,7 @@ func (c *Client) finish(k *call, result json.RawMessage, err *Error) {
 	if k.then != nil {
 		err = k.then(result, err)
 	}
-	c.calls.abandoned.forget(k) // The release of a late grant has taken its place by now.
+	c.leaveCleanup(k) // The release of a late grant has taken its place by now.
 	if !k.abandoned {
 		k.result, k.err = result, err
 		close(k.done)
@@ -324,7 +325,7 @@ func (c *Client) giveUp(k *call, err *Error) {
 	k.abandoned, k.deadline, k.err = true, never, err
 	close(k.done)
 	if mustCancel && k.op != "lease.grant" {
-		c.calls.abandoned.add(k)
+		c.beginCleanup(k)
 	}
 	if mustCancel && k.state == inFlight {
 		c.cancel(k.id)

@@ -145,7 +145,7 @@ func (c *Client) call(ctx context.Context, k *call, result any) error {
 	}
 	if k.is(waiting) && k.op != "lock.break" {
 		c.mu.Lock()
-		err := c.awaitAbandoned(ctx, k.op, timeout)
+		err := c.awaitCleanup(ctx, k.op, timeout)
 		c.mu.Unlock()
 		if err != nil {
 			return err

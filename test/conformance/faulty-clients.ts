@@ -313,8 +313,8 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: "an abandoned request holds back no other request",
-    find: /self\._abandoned\.enter\(call\)/,
-    replace: "self._admit(call)",
+    find: /self\._abandoned\.holds\(call\)/,
+    replace: "False",
     scenario: "an abandoned lock request holds back the next one until its grant is released",
     step: { untold: "lock.acquire" },
   },

@@ -7,6 +7,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { call: next, do: acquire, lock: b }
     - { untold: lock.acquire }
     - { call: write, do: put, key: a, value: "1" }
@@ -31,6 +32,7 @@
     - { request: first, op: queue.claim }
     - { call: cancel, do: cancel, of: claim }
     - { result: claim, error: CANCELLED }
+    - { pause: 1100 }
     - { call: next, do: claim, queue: q }
     - { untold: queue.claim }
     - { answer: first, items: [{ token: 7 }] }
@@ -48,6 +50,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { call: one, do: acquire, lock: b }
     - { call: other, do: acquire, lock: c }
     - { request: second, op: lock.acquire }
@@ -64,6 +67,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { call: late, do: acquire, lock: b, waitMs: 0 }
     - { result: late, error: UNAVAILABLE }
     - { call: unwanted, do: acquire, lock: b }
@@ -82,6 +86,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { call: next, do: acquire, lock: b }
     - { untold: lock.acquire }
     - { call: close, do: close }
@@ -97,6 +102,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { call: claim, do: claim, queue: q }
     - { untold: queue.claim }
     - { answer: first, error: OUTCOME_UNKNOWN }
@@ -113,6 +119,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { answer: first }
     - { request: release, op: lock.release }
     - { call: next, do: acquire, lock: b }
@@ -128,6 +135,7 @@
     - { request: first, op: lock.acquire }
     - { call: cancel, do: cancel, of: lock }
     - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
     - { answer: first, error: OVERLOADED }
     - { untold: lock.acquire }
     - { call: next, do: acquire, lock: b }
@@ -139,27 +147,46 @@
     - { answer: resent, error: OVERLOADED }
     - { request: resentAgain, op: lock.acquire, again: second }
 
-- name: a cancelled request frees its place behind the abandoned requests
-  why: the next attempt of its caller would otherwise push an earlier request out
+- name: after a slow cleanup, an abandoned request holds back the next one at once
+  why: a fleet would otherwise settle at a latency just above its callers' timeouts
   client: { ttlMs: 300000 }
   hold: [lock.acquire]
   steps:
-    - { call: a, do: acquire, lock: a }
-    - { request: ofA, op: lock.acquire }
-    - { call: b, do: acquire, lock: b }
-    - { request: ofB, op: lock.acquire }
-    - { call: cancelA, do: cancel, of: a }
-    - { call: cancelB, do: cancel, of: b }
-    - { result: a, error: CANCELLED }
-    - { result: b, error: CANCELLED }
-    - { call: patient, do: acquire, lock: c }
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
+    - { answer: first, error: CANCELLED }
+    - { call: write, do: put, key: a, value: "1" }
+    - { result: write }
+    - { call: again, do: acquire, lock: a }
+    - { request: second, op: lock.acquire }
+    - { call: cancelAgain, do: cancel, of: again }
+    - { result: again, error: CANCELLED }
+    - { call: next, do: acquire, lock: a }
     - { untold: lock.acquire }
-    - { call: unwanted, do: acquire, lock: d }
-    - { untold: lock.acquire }
-    - { call: cancel, do: cancel, of: unwanted }
-    - { result: unwanted, error: CANCELLED }
-    - { call: again, do: acquire, lock: d }
-    - { untold: lock.acquire }
+    - { answer: second, error: CANCELLED }
+    - { request: third, op: lock.acquire }
+
+- name: a request does not wait for requests that are abandoned after it
+  why: a series of callers that give up would otherwise starve it
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire]
+  steps:
+    - { call: other, do: acquire, lock: b }
+    - { request: ofOther, op: lock.acquire }
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
+    - { call: next, do: acquire, lock: c }
+    - { pause: 1000 }
+    - { call: cancelOther, do: cancel, of: other }
+    - { result: other, error: CANCELLED }
+    - { answer: first, error: CANCELLED }
+    - { request: second, op: lock.acquire, params: { name: c } }
 
 - name: an abandoned lease request holds back no other request
   why: it is not retried, so it cannot pile up
@@ -170,6 +197,7 @@
     - { request: first, op: lease.grant }
     - { result: lock, error: UNAVAILABLE }
     - { cancelled: first }
+    - { pause: 1100 }
     - { call: next, do: acquire, lock: a, waitMs: 60000 }
     - { request: second, op: lease.grant, anew: first }
     - { answer: second }

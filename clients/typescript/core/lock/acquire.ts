@@ -231,7 +231,6 @@ export class AcquireFlow<H extends HeldGrant, Op extends Acquisition> {
         ? new Call("slot.finish", { key, outcome: "unused" }, () => {}, RELEASE)
         : new Call(this.#releaseOp, { key }, () => {}, RELEASE);
     call.lease = typeof ok.lease === "string" ? ok.lease : "";
-    call.isUndo = true;
     this.#context.requests.run(call, this.#context.timeoutMs, undefined).catch(() => {});
   };
 

@@ -148,7 +148,6 @@ export class QueueClaims<T> {
       const params = { name: this.name, token, outcome: "return" };
       const call = new Call("queue.nack", params, () => undefined, RELEASE);
       call.lease = lease;
-      call.isUndo = true;
       this.#context.requests.run(call, this.#context.timeoutMs, undefined).catch(() => {});
     }
   }

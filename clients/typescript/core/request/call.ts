@@ -182,8 +182,6 @@ export class Call<Op extends OperationName = OperationName, Given = unknown> {
   dropAtMs = Number.POSITIVE_INFINITY;
   /** Undoes a result that arrived after the caller gave up, for example by releasing the lock. */
   undo: ((ok: Fields) => void) | null = null;
-  /** True for a request that another call's `undo` has started. */
-  isUndo = false;
   /**
    * Handles a failure. Returns true if the handler takes responsibility for settling the caller's
    * promise.

@@ -56,8 +56,8 @@ export class Dispatcher {
 
   /** Sends `call` as soon as the abandoned calls and the limit of requests in flight allow it. */
   admit(call: Call): void {
-    this.abandoned.enter(call);
-    if (call.state === "idle") this.link.connectIfIdle();
+    if (this.abandoned.holdsBack(call)) this.link.connectIfIdle();
+    else this.#admit(call);
   }
 
   #admit(call: Call): void {

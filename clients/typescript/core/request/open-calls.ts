@@ -44,10 +44,10 @@ export class OpenCalls {
   #reserve: WaitReserve | null = null;
   #nextId = 1;
   holdings: Holdings = { holdsAnything: () => false, heldGrants: () => [] };
-  readonly #behindAbandoned: Iterable<Call>;
+  readonly #behindAbandoned: ReadonlyMap<Call, unknown>;
 
   /** `behindAbandoned` contains the calls that `AbandonedCalls` holds back. */
-  constructor(behindAbandoned: Iterable<Call>) {
+  constructor(behindAbandoned: ReadonlyMap<Call, unknown>) {
     this.#behindAbandoned = behindAbandoned;
   }
 
@@ -85,7 +85,8 @@ export class OpenCalls {
    * iteration.
    */
   all(): readonly Call[] {
-    return [...this.#numbered, ...this.#calls, ...this.#waits, ...this.#behindAbandoned];
+    // Failing all calls in this order sends none of the calls behind the abandoned calls.
+    return [...this.#behindAbandoned.keys(), ...this.#numbered, ...this.#calls, ...this.#waits];
   }
 
   /**

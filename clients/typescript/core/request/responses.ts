@@ -121,7 +121,15 @@ export class Responses {
     if (call === undefined) return;
     outbox.answered(call);
     outage.answered(call);
+    if (call.settled) {
+      this.#dispatcher.abandoned.whileUndoing(call, () => {
+        this.#finished(call);
+        undo(call, ok);
+      });
+      return;
+    }
     this.#finished(call);
+    // Removing the call can abort its signal.
     if (call.settled) {
       undo(call, ok);
       return;

@@ -332,7 +332,6 @@ class Queue(HidesInternals, Generic[V]):
         for one in ok.get("items") or []:
             params = {"name": self.name, "token": one["token"], "outcome": "return"}
             call = Call("queue.nack", params, lambda _ok, _error: None, RELEASE)
-            call.is_undo = True
             self._context.engine.keepalive.release(call, lease)
 
     async def find(

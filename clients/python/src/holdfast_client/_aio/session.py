@@ -352,9 +352,7 @@ class Session(HidesInternals):
         releasing = "election.resign" if op == "election.campaign" else "lock.release"
         if op in ("slot.claim", "job.claim"):
             releasing, params = "slot.finish", {**params, "outcome": "unused"}
-        call = Call(releasing, params, _ignore, RELEASE)
-        call.is_undo = True
-        self.context.engine.keepalive.release(call, lease)
+        self.context.engine.keepalive.release(Call(releasing, params, _ignore, RELEASE), lease)
 
 
 def _policy(wait_ms: float) -> Any:

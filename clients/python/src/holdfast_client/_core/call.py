@@ -188,7 +188,6 @@ class Call:
         "id",
         "is_denial_final",
         "is_rejected_alone",
-        "is_undo",
         "is_write",
         "last_failure",
         "lease",
@@ -251,8 +250,6 @@ class Call:
         self.pointless_at = FOREVER
         #: Undoes a result that arrived after the caller gave up, for example by releasing the lock.
         self.undo: Callable[[Fields], None] | None = None
-        #: True for a request that another call's `undo` has started.
-        self.is_undo = False
         #: Called if the final response leaves the outcome unknown, even if the caller has given up.
         self.on_unknown: Callable[[], None] | None = None
         #: Called if the cluster rejects the request after the caller has given up.

@@ -49,7 +49,8 @@ class OpenCalls:
         return sorted(self._numbered.values(), key=lambda call: call.id)
 
     def all(self) -> list[Call]:
-        return [*self.numbered(), *self._held_back, *self._behind_abandoned]
+        # Failing all calls in this order sends none of the calls behind the abandoned calls.
+        return [*self._behind_abandoned, *self.numbered(), *self._held_back]
 
     def has_room_for_wait(self) -> bool:
         return self._waits + self._held_back_waits + len(self._behind_abandoned) < MAX_WAITS

@@ -164,9 +164,10 @@ class Requests:
         call.limit = min(call.limit, timeout_ms)
         call.deadline = self._platform.now() + timeout_ms
         self._deadlines.add(call.deadline)
-        self._abandoned.enter(call)
-        if call.state is State.IDLE:
+        if self._abandoned.holds(call):
             self._link.want()
+        else:
+            self._admit(call)
 
     def _admit(self, call: Call) -> None:
         if self._calls.admit(call):
@@ -301,7 +302,10 @@ class Requests:
             elif event is not None:
                 self.on_stream_event(message)
             elif isinstance(message.get("ok"), dict):
-                if call is not None:
+                if call is not None and call.settled:
+                    with self._abandoned.undoing(call):
+                        self._answered(call, message["ok"])  # type: ignore[arg-type]
+                elif call is not None:
                     self._answered(call, message["ok"])  # type: ignore[arg-type]
             elif isinstance(message.get("error"), dict):
                 error = error_from(message["error"])  # type: ignore[arg-type]

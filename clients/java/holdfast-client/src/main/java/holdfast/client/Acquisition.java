@@ -3,6 +3,7 @@ package holdfast.client;
 import static java.lang.System.Logger.Level.WARNING;
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
+import holdfast.client.Withdrawals.Withdrawal;
 import java.util.concurrent.CountDownLatch;
 
 /** One wait for a lock or a leadership. The node creates a lease for the grant. */
@@ -17,7 +18,10 @@ final class Acquisition {
   /** Opens when the caller has the grant, or the request is being withdrawn. */
   final CountDownLatch done = new CountDownLatch(1);
 
-  /** Opens when no withdrawal holds the request back, or the acquisition is cancelled. */
+  /**
+   * Opens when the withdrawal that holds the request back has ended, or the acquisition is
+   * cancelled.
+   */
   private final CountDownLatch admitted = new CountDownLatch(1);
 
   private final Core core;
@@ -80,14 +84,17 @@ final class Acquisition {
   }
 
   private void awaitAdmission(long untilMs) throws InterruptedException {
-    core.withdrawals.enter(admitted);
+    Withdrawal earlier = core.withdrawals.follow(admitted);
+    if (earlier == null) {
+      return;
+    }
     try {
       if (!blocking(() -> admitted.await(untilMs - Clock.now(), MILLISECONDS))) {
         String message = ": no node has answered an earlier request in time; try again later";
         throw HoldfastException.local("UNAVAILABLE", operation + message).asTemporary();
       }
     } finally {
-      core.withdrawals.leave(admitted);
+      core.withdrawals.unfollow(earlier);
     }
   }
 
@@ -240,11 +247,11 @@ final class Acquisition {
     isWithdrawing = true;
     String known = leaseId;
     CountDownLatch withdrawn;
-    core.withdrawals.begin();
+    Withdrawal withdrawal = core.withdrawals.begin();
     try {
-      withdrawn = core.cleanUp(() -> revokeRequest(call, request, known));
+      withdrawn = core.cleanUp(() -> revokeRequest(call, request, known, withdrawal));
     } catch (OutOfMemoryError noThread) {
-      core.withdrawals.end();
+      core.withdrawals.end(withdrawal);
       throw noThread;
     }
     if (waits) {
@@ -252,7 +259,7 @@ final class Acquisition {
     }
   }
 
-  private void revokeRequest(Call call, Fields request, String knownLease) {
+  private void revokeRequest(Call call, Fields request, String knownLease, Withdrawal withdrawal) {
     long untilMs = Clock.now() + ttlMs;
     try (call) {
       call.resume();
@@ -266,7 +273,7 @@ final class Acquisition {
       // The request has ended, or will end with its lease.
       isWithdrawing = !(e instanceof LockHeldException || hasExpired(e));
     } finally {
-      core.withdrawals.end();
+      core.withdrawals.end(withdrawal);
     }
   }
 

@@ -5,38 +5,61 @@ import java.util.Set;
 import java.util.concurrent.CountDownLatch;
 
 /**
- * While an abandoned lock request is being withdrawn, it holds back one new request, as if its
- * caller were still waiting. A program that retries after each timeout would otherwise add ever
- * more requests, and keep a cluster overloaded.
+ * On a slow cluster, an abandoned lock request holds back one new request until it is withdrawn. A
+ * program that retries after each timeout would otherwise add ever more requests, and keep the
+ * cluster overloaded.
  */
 final class Withdrawals {
-  /** The latches of the new requests, oldest first. */
-  private final Set<CountDownLatch> heldBack = new LinkedHashSet<>();
+  /** A healthy cluster needs far less time for a withdrawal. */
+  private static final long SLOW_MS = 1000;
 
-  private int count;
+  static final class Withdrawal {
+    private final long sinceMs = Clock.now();
+    private CountDownLatch follower;
+    private boolean hasEnded;
 
-  synchronized void begin() {
-    count++;
+    private boolean isOverdue() {
+      return Clock.now() - sinceMs >= SLOW_MS;
+    }
   }
 
-  synchronized void end() {
-    count--;
-    admitSurplus();
+  private final Set<Withdrawal> unfollowed = new LinkedHashSet<>();
+
+  /**
+   * True from a slow withdrawal until a quick one. If only overdue withdrawals counted, a fleet
+   * would settle at a latency just above its callers' timeouts.
+   */
+  private boolean isSlow;
+
+  synchronized Withdrawal begin() {
+    var withdrawal = new Withdrawal();
+    unfollowed.add(withdrawal);
+    return withdrawal;
   }
 
-  /** Opens the latch as soon as its request may be sent. */
-  synchronized void enter(CountDownLatch admitted) {
-    heldBack.add(admitted);
-    admitSurplus();
+  synchronized void end(Withdrawal withdrawal) {
+    withdrawal.hasEnded = true;
+    isSlow = withdrawal.isOverdue();
+    if (!unfollowed.remove(withdrawal)) {
+      withdrawal.follower.countDown();
+    }
   }
 
-  synchronized void leave(CountDownLatch admitted) {
-    heldBack.remove(admitted);
+  /** Returns the withdrawal whose end will open the latch, or null if the request need not wait. */
+  synchronized Withdrawal follow(CountDownLatch admitted) {
+    Withdrawal first = unfollowed.isEmpty() ? null : unfollowed.iterator().next();
+    if (first == null || !(isSlow || first.isOverdue())) {
+      return null;
+    }
+    isSlow = true;
+    unfollowed.remove(first);
+    first.follower = admitted;
+    return first;
   }
 
-  private void admitSurplus() {
-    for (var oldest = heldBack.iterator(); heldBack.size() > count; oldest.remove()) {
-      oldest.next().countDown();
+  synchronized void unfollow(Withdrawal withdrawal) {
+    if (!withdrawal.hasEnded) {
+      unfollowed.add(withdrawal);
     }
   }
 }

@@ -20,6 +20,8 @@ class WithdrawalsTest extends ClientFixture {
     Task<Held> abandoned = queued(hf.lock(name).ttl(ofMinutes(10))::acquire);
     abandoned.thread.interrupt();
     assertThat(abandoned.failure()).isInstanceOf(InterruptedException.class);
+    long overdueAtMs = Clock.now() + 1000;
+    eventually().until(() -> Clock.now() >= overdueAtMs);
     return hf;
   }
 
@@ -39,11 +41,10 @@ class WithdrawalsTest extends ClientFixture {
   void aWithdrawalHoldsBackOneRequest() throws Exception {
     Holdfast hf = withWithdrawal(builder());
     Task<Held> first = heldBack(hf, name + "-first");
-    Task<Held> second = heldBack(hf, name + "-second");
-    assertThat(first.get().isHeld()).isTrue();
-    assertThat(proxy.requests()).noneMatch(request -> request.contains(name + "-second"));
+    hf.lock(name + "-second").acquire().close();
+    assertThat(proxy.requests()).noneMatch(request -> request.contains(name + "-first"));
     proxy.allow("lease.revoke");
-    assertThat(second.get().isHeld()).isTrue();
+    assertThat(first.get().isHeld()).isTrue();
   }
 
   @Test
