@@ -88,12 +88,17 @@ func (c *Client) awaitCleanup(ctx context.Context, op string, timeout time.Durat
 		return closedError(op)
 	case ctx.Err() == context.Canceled:
 		return contextError(ctx, op)
-	case ctx.Err() != nil:
-		err := unavailable(op, c.outage())
-		err.cause = contextError(ctx, op).cause
-		return err
-	case u.open > 0:
-		return unavailable(op, c.outage())
+	case ctx.Err() == nil && u.open == 0:
+		return nil
 	}
-	return nil
+	why := "no node could serve the request in time: " +
+		"it was not sent, because an earlier, cancelled request is still unanswered"
+	if len(c.link.failures) > 0 {
+		why = c.outage()
+	}
+	err := unavailable(op, why)
+	if ctx.Err() != nil {
+		err.cause = contextError(ctx, op).cause
+	}
+	return err
 }

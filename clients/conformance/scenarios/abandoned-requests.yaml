@@ -69,7 +69,7 @@
     - { result: lock, error: CANCELLED }
     - { pause: 1100 }
     - { call: late, do: acquire, lock: b, waitMs: 0 }
-    - { result: late, error: UNAVAILABLE }
+    - { result: late, error: UNAVAILABLE, mentions: cancelled request }
     - { call: unwanted, do: acquire, lock: b }
     - { untold: lock.acquire }
     - { call: cancelAgain, do: cancel, of: unwanted }

@@ -23,7 +23,7 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
   }
   if (call.deadlineMs <= nowMs) {
     if (call.settled) dispatcher.drop(call);
-    else dispatcher.giveUp(call, timeoutError(call, dispatcher.link.lastFailure));
+    else dispatcher.giveUp(call, timeoutError(call, causeOfDelay(dispatcher, call)));
   }
   if (call.state === "done") return nextMs;
   nextMs = Math.min(nextMs, call.deadlineMs);
@@ -32,4 +32,9 @@ function checkCall(dispatcher: Dispatcher, call: Call, nowMs: number): number {
   if (nowMs < call.retryUntilMs) dispatcher.enqueue(call);
   else dispatcher.fail(call, timeoutError(call, dispatcher.link.lastFailure));
   return nextMs;
+}
+
+function causeOfDelay({ abandoned, link }: Dispatcher, call: Call): string {
+  if (link.lastFailure !== "" || !abandoned.heldBack.has(call)) return link.lastFailure;
+  return "it was not sent, because an earlier, cancelled request is still unanswered";
 }

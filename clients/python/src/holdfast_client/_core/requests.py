@@ -536,7 +536,10 @@ class Requests:
     def _too_late(self, call: Call) -> HoldfastError:
         if call.state is State.HELD_BACK and call.wait_end < FOREVER:
             return wait_over(call)
-        return out_of_time(call, self._link.last_failure)
+        why = self._link.last_failure
+        if not why and call in self._abandoned.held_back:
+            why = "it was not sent, because an earlier, cancelled request is still unanswered"
+        return out_of_time(call, why)
 
     def _retry(self) -> None:
         """Resends the calls that are waiting for a retry, in id order.
