@@ -110,6 +110,23 @@
     - { answer: resent, error: UNAVAILABLE, details: { name: a, quietForMs: 60000 } }
     - { request: claiming, op: queue.claim }
 
+- name: an abandoned request that a node has no room for holds back no other request
+  why: a node at its limit on waits still serves requests that do not wait
+  client: { ttlMs: 300000 }
+  hold: [lock.acquire, queue.claim]
+  steps:
+    - { call: lock, do: acquire, lock: a }
+    - { request: first, op: lock.acquire }
+    - { call: cancel, do: cancel, of: lock }
+    - { result: lock, error: CANCELLED }
+    - { pause: 1100 }
+    - { call: claim, do: claim, queue: q }
+    - { untold: queue.claim }
+    - { answer: first, error: OUTCOME_UNKNOWN }
+    - { request: resent, op: lock.acquire, again: first }
+    - { answer: resent, error: OVERLOADED }
+    - { request: claiming, op: queue.claim }
+
 - name: the release of an abandoned grant holds back no request after its token is rejected
   why: the next caller must learn of the rejection, instead of waiting for the release
   client: { ttlMs: 300000 }

@@ -256,8 +256,9 @@ export class Responses {
       call.attempts += 1;
       call.state = "parked";
       call.retryAtMs = retryAtMs;
-      // Such a rejection can last long, and is no sign of overload.
-      if (isDenied || error.code === "UNAVAILABLE") this.#dispatcher.abandoned.forget(call);
+      // Such a rejection can last long, and need not affect other requests.
+      if (isDenied || error.code === "UNAVAILABLE" || error.code === "OVERLOADED")
+        this.#dispatcher.abandoned.forget(call);
     }
     // A node without a quorum can report a quiet time too, so another call must test an outage.
     if (isRecovering) outage.dropped(call);

@@ -457,8 +457,9 @@ class Requests:
             call.is_rejected_alone = True
         elif call.is_write:
             self._hold_back_writes(call, error.code)
-        if call.is_rejected_alone or error.code == "NOT_AUTHENTICATED":
-            self._abandoned.forget(call)  # Such a rejection can last long, and is no overload.
+        if call.is_rejected_alone or error.code in ("NOT_AUTHENTICATED", "OVERLOADED"):
+            # Such a rejection can last long, and need not affect other requests.
+            self._abandoned.forget(call)
         self._deadlines.add(call.retry_at)
         if call.on_retry is not None:
             call.on_retry(error)
