@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import holdfast.testing.TcpProxy;
 import java.util.Arrays;
+import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.Test;
 
 class WithdrawalsTest extends ClientFixture {
@@ -45,6 +46,30 @@ class WithdrawalsTest extends ClientFixture {
     assertThat(proxy.requests()).noneMatch(request -> request.contains(name + "-first"));
     proxy.allow("lease.revoke");
     assertThat(first.get().isHeld()).isTrue();
+  }
+
+  @Test
+  void withdrawalsHoldBackRequestsFromASlowOneUntilAQuickOne() {
+    var withdrawals = new Withdrawals();
+    var admitted = new CountDownLatch(1);
+    var slow = withdrawals.begin();
+    long overdueAtMs = Clock.now() + 1000;
+    eventually().until(() -> Clock.now() >= overdueAtMs);
+    withdrawals.end(slow);
+    var next = withdrawals.begin();
+    assertThat(withdrawals.follow(admitted)).isSameAs(next);
+    withdrawals.end(next);
+    assertThat(admitted.getCount()).isZero();
+    // A pause of this thread can make an attempt look slow.
+    eventually()
+        .until(
+            () -> {
+              withdrawals.end(withdrawals.begin());
+              var prompt = withdrawals.begin();
+              boolean isAdmitted = withdrawals.follow(admitted) == null;
+              withdrawals.end(prompt);
+              return isAdmitted;
+            });
   }
 
   @Test
