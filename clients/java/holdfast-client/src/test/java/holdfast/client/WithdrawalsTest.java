@@ -84,6 +84,21 @@ class WithdrawalsTest extends ClientFixture {
   }
 
   @Test
+  void aCandidateThatIsHeldBackCanStop() throws Exception {
+    Holdfast hf = withWithdrawal(builder());
+    Worker worker = hf.election(name + "-election").worker("a", term -> {}).start();
+    eventually()
+        .until(
+            () ->
+                Thread.getAllStackTraces().values().stream()
+                    .map(Arrays::toString)
+                    .anyMatch(stack -> stack.matches(".*awaitAdmission.*LeaderWorker.*")));
+    worker.stop();
+    eventually().until(() -> !worker.isRunning());
+    proxy.allow("lease.revoke");
+  }
+
+  @Test
   void closingFailsARequestThatIsHeldBack() throws Exception {
     Holdfast hf = withWithdrawal(builder());
     Task<Held> waiting = heldBack(hf, name + "-next");
